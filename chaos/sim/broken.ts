@@ -1,6 +1,10 @@
 /**
  * What stays broken when all else is healed (I29): faults that always heal would hide who waits for them. The core that
  * is left is sufficient, so whatever fits it has to be done by it alone.
+ *
+ * In about 30 % of the seeds, only a random part of the cluster is healed, after two minutes. That part is large enough to work alone, and
+ * must run everything that fits on it. Schedulers that stay disconnected must be removed on time, and after one more minute the leader must
+ * not change (I29). In a third of the seeds, agents are configured with the address of only one master, and that master may stay lost.
  */
 import type { Chance } from "./world/chance.ts";
 import type { SimCluster } from "./cluster.ts";

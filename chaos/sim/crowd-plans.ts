@@ -1,4 +1,9 @@
-/** Plans in which a new leader has many agents that wait for their sessions, while tasks end, are killed, and agents are cloned (5.3). */
+/**
+ * Plans in which a new leader has many agents that wait for their sessions, while tasks end, are killed, and agents are cloned (5.3).
+ *
+ * Twelve agents wait after each failover, and their sessions open one at a time. Any seed fails if an agent that has knocked waits behind
+ * idle ones (actors/knock-watch.ts).
+ */
 import { type Action, type Fault, healAt, LEADER, type Plan, QUIET_MS } from "./plan.ts";
 import { Chance } from "./world/chance.ts";
 

@@ -1,4 +1,15 @@
-/** What each fault does to the cluster, and how it is undone. A cluster with all faults undone is whole. */
+/**
+ * What each fault does to the cluster, and how it is undone. A cluster with all faults undone is whole.
+ *
+ * - Processes are killed, stopped and frozen, sometimes just after a commit or a write to the journal, before they have reported it to any
+ *   peer.
+ * - Hosts are lost or lose power.
+ * - Connections are cut in either direction, reset and slowed.
+ * - The store is unavailable, slow, full or compacted; its responses are lost, retried requests and watches are delayed, and its leases are
+ *   revoked.
+ * - Disks are full, slow or torn.
+ * - Wall clocks jump.
+ */
 import { compareEpochs, NO_EPOCH } from "../../src/util/base/epoch.ts";
 import { type BatchMark, HeadRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import type { ServerSnapshot } from "../twins/memory-store-server.ts";

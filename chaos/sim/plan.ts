@@ -1,6 +1,12 @@
 /**
  * A run as data: what the cluster is made of, what its frameworks want, and which faults come when. Drawn from a seed;
  * can be shrunk, written to a file and read again. The seed also decides, by concern, all that is left to chance.
+ *
+ * In 15 % of the seeds the store is restored from a backup, using the code of `mesarch registry restore` (13.2, I66).
+ *
+ * In some of the seeds without a restore, an old copy of the data is put into the store without `mesarch registry restore`, and the correct
+ * data is put back later. In between, only agents that have acted on newer state reach the masters. The rollback must be detected, and
+ * those agents must not be harmed (9.6).
  */
 import { agentsNeeded, type Broken, drawBroken, drawLostGuide, drawStranger, isSufficient } from "./broken.ts";
 import type { BuiltInFaultName, BuiltInPlan } from "./built-in/plan.ts";

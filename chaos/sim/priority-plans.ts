@@ -1,4 +1,8 @@
-/** Plans in which a batch framework keeps the cluster full, so that every other task needs a preemption. */
+/**
+ * Plans in which a batch framework keeps the cluster full, so that every other task needs a preemption.
+ *
+ * Two other frameworks, or services and cron, compete for that room (I59, I60, I61).
+ */
 import { Chance } from "./world/chance.ts";
 import type { FrameworkPlan } from "./actors/frameworks.ts";
 import { type Fault, healAt, LEADER, type Plan, QUIET_MS } from "./plan.ts";

@@ -1,6 +1,9 @@
 /**
  * One run of a plan: quiet, faults, healing, an end to everything, and what is left over. The same plan gives the same
  * history, event for event.
+ *
+ * After two and a half virtual minutes everything is healed, and every demand of every framework must be met. In some seeds, only a part is
+ * healed (broken.ts). In the end the frameworks are torn down, and no process, row or candidate key may be left.
  */
 import { createHash } from "node:crypto";
 import { NEWEST_FORMAT } from "../../src/core/registry/formats.ts";

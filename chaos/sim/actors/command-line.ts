@@ -1,6 +1,9 @@
 /**
  * People at the command line: they give orders to whoever leads, and ask again until each is answered. What a restore
  * took back they order anew.
+ *
+ * They kill tasks, tear down frameworks, mark agents as gone, take agents out of service and set weights (I3). A gone agent is restarted,
+ * unchanged or freshly set up.
  */
 import { NEWEST_FORMAT } from "../../../src/core/registry/formats.ts";
 import { epochText } from "../../../src/util/base/epoch.ts";

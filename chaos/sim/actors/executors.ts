@@ -1,6 +1,9 @@
 /**
  * Simulated custom executors: processes that run several tasks, connect to the current agent on their host, and outlive it.
  * They obey every event without deduplication, so a task that is delivered twice runs twice.
+ *
+ * Half of the frameworks also use custom executors and task groups (I33, I34). Some executors exit, stay silent, send everything late or
+ * twice, or disconnect. Only its framework may terminate a healthy one (I35).
  */
 import type { ExecutorSessions, Peer } from "../../../src/api/agent/executor-sessions.ts";
 import { ANONYMOUS } from "../../../src/core/model/access/caller.ts";

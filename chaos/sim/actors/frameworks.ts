@@ -1,6 +1,11 @@
 /**
  * Frameworks: schedulers that want a number of services to run and jobs to be done, and go about it like any user. Some
  * speak through the SDK, some do not know it. The scheduler process may die; what the framework remembers stays.
+ *
+ * - Half of the frameworks are SDK sessions, and half are clients without the SDK. They hold offers, forget to acknowledge, read slowly,
+ *   kill tasks early, die and freeze.
+ * - A quarter of the frameworks set checks on most of their tasks. Some tasks become unhealthy, and only these may be killed by a health
+ *   check. Some checks hang, or the host cannot start them.
  */
 import { MOVES_TASKS_LABEL } from "../../../src/core/model/labels.ts";
 import { isTerminal, TaskState, type Offer, type SchedulerEvent, type TaskStatus } from "../../../src/sdk/index.ts";

@@ -1,4 +1,9 @@
-/** The operator's commands for reservations, quota, maintenance and drains. After healing it undoes those that withhold resources. */
+/**
+ * The operator's commands for reservations, quota, maintenance and drains. After healing it undoes those that withhold resources.
+ *
+ * The operator reserves resources, and sets a quota limit on the parent of the frameworks' roles (I42; headroom is not checked). The
+ * operator also drains agents (with a deadline, without one, or safely), cancels drains, and takes machines down and up (I46).
+ */
 import { reserved, reserveOperation } from "../../../src/sdk/index.ts";
 import { drainRequest } from "../../../src/sdk/operator/maintenance.ts";
 import type { OperatorRequest } from "../../../src/wire/gen/mesarch/v1/operator.ts";

@@ -1,4 +1,9 @@
-/** A scheduler that leaves it all to a session of the SDK, as users do. */
+/**
+ * A scheduler that leaves it all to a session of the SDK, as users do.
+ *
+ * A session must rescind the offers of an ended stream, hold no unwanted offers, keep calls in order, and never replace its own
+ * subscription.
+ */
 import { epochText } from "../../../src/util/base/epoch.ts";
 import { FrameworkRemovedError, MesarchError, type Offer, type SchedulerEvent, type SchedulerSession, type TaskInfo, type TaskReference, type TaskStatus } from "../../../src/sdk/index.ts";
 import { openSession } from "../../../src/sdk/scheduler/scheduler.ts";

@@ -1,6 +1,9 @@
 /**
  * Chooses offer operations for a framework, in the simulation and in real runs. It decides by the offer alone, so some of its operations
  * must be refused: a shared volume may be in use, and so may the id of a new volume.
+ *
+ * In the simulation, half of the frameworks reserve, create, resize, share, use and destroy volumes, reuse their ids, and repeat operations
+ * (I39, I40). Each task reports the data that it finds, and adds its own (I41).
  */
 import {
   createVolumeOperation,

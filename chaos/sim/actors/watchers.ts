@@ -1,6 +1,8 @@
 /**
  * Operators that follow the stream of events, each in its own way: from a snapshot on or not, at once or slowly. When a
  * stream ends, another begins, with whoever leads then.
+ *
+ * I25 checks what they receive. subscribers.ts follows the Mesos operator API instead (I32).
  */
 import { epochText } from "../../../src/util/base/epoch.ts";
 import { encoded } from "../../../src/wire/encoded.ts";

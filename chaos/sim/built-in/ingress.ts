@@ -1,4 +1,12 @@
-/** An ingress without HAProxy. It applies each table late, and then takes time to finish its requests to the backends that have left. */
+/**
+ * An ingress without HAProxy. It applies each table late, and then takes time to finish its requests to the backends that have left.
+ *
+ * It follows the routes of two services. It applies each table up to 4 s late, and drains a backend for up to 4 s (I63, I64). From seed 256
+ * on, it is also paused for 5 to 40 s, often just as the services framework is taken over.
+ *
+ * I81 compares its tables with each port that passes to another service. After a restore, that check makes an exception only if the
+ * backup's list of ingresses lacks this one.
+ */
 import { FeedCopy } from "../../../src/frameworks/routing/feed-copy.ts";
 import type { FeedPosition } from "../../../src/frameworks/routing/feed.ts";
 import { keptBackendsOf, type ServedTable, tableToServe } from "../../../src/frameworks/routing/kept-routes.ts";

@@ -1,4 +1,28 @@
-/** Adds the services and cron frameworks to a drawn plan: their users' commands, and faults of their instances. */
+/**
+ * Adds the services and cron frameworks to a drawn plan: their users' commands, and faults of their instances.
+ *
+ * Such a plan has two instances of each framework, three agents, one or two masters, and 90 seconds of faults. The frameworks' HTTP APIs,
+ * DNS and permissions are not simulated, and their wall clocks do not jump.
+ *
+ * - Services: Five services, two with volumes, are updated, scaled, rolled back, cancelled, removed and restored. Some releases never
+ *   become ready, and are scaled meanwhile. Volumes are grown, wiped, set aside, switched back and purged.
+ * - Cron: Four scheduled jobs with different policies, and a job with a parent. Runs are requested and killed.
+ * - Faults: Half of the kinds of fault that the seed would otherwise have, with additional restores, safe drains and partitions of agents.
+ *   Instances of the frameworks are stopped, frozen, cut off and killed, some directly before or after a launch. etcd is nearly full, or
+ *   the frameworks' stores are full.
+ * - Checks: The frameworks' sessions are recorded, so the core's invariants are checked, together with I37, I38, I43 to I48 and I65. After
+ *   a restore or the loss of an instance, I44 is not checked until the service is complete again. Cron's history is not checked if its
+ *   store was full.
+ * - Healing: Everything is healed. A simulated user replaces broken and cancelled releases, and accepts the replacements of lost volumes.
+ *   After a restore, the user gives up lost volumes and instances, with `snapshot accept` where needed. Everything else must converge
+ *   within five minutes, and only a restore may leave a volume without a service.
+ *
+ * Some of these plans have further workloads:
+ *
+ * - A quarter of them, or all with `--releases`, run services with release steps instead of the services above (releases-workload.ts).
+ * - A third of them also run a service on every host (I62), unless they have release steps.
+ * - From seed 1,000 on, half of those without release steps also run services with host paths (../host-paths).
+ */
 import { Chance } from "../world/chance.ts";
 import { type CopyCommand, withCopies } from "../copies/plan.ts";
 import { type CanariesPlan, withCanaries } from "../canaries/plan.ts";

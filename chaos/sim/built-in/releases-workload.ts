@@ -1,4 +1,8 @@
-/** Releases a service with a step of its own, and a group whose step depends on its database. */
+/**
+ * Releases a service with a step of its own, and a group whose step depends on its database.
+ *
+ * Steps and instances fail, and the user repeats requests (I58).
+ */
 import { documentOf } from "../../../src/frameworks/common/documents/document.ts";
 import { type Definitions, readDefinitions } from "../../../src/frameworks/services/definitions/read-definitions.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";

@@ -1,4 +1,9 @@
-/** Adds a service with canary releases to a plan with release steps. */
+/**
+ * Adds a service with canary releases to a plan with release steps.
+ *
+ * Such plans have that service from seed 1,000 on. Some of its releases are faulty, and its database and the ingress's reports fail at
+ * times (I93).
+ */
 import { drawWindows, type Window } from "../monitoring/plan.ts";
 import type { Plan } from "../plan.ts";
 import { byTime, drawTimes } from "../timing.ts";

@@ -1,4 +1,9 @@
-/** Plans in which agents are cloned (8.6, 8.22). In each episode the leader has the evidence to refuse the clone, so nothing else fails. */
+/**
+ * Plans in which agents are cloned (8.6, 8.22). In each episode the leader has the evidence to refuse the clone, so nothing else fails.
+ *
+ * A clone starts during a failover, during its original's restart, or while the original is off. With other faults, the leader could not
+ * always tell a clone from a moved disk, and would admit it. A clone's stored refusal and `host reclaim` are not simulated.
+ */
 import { type Fault, healAt, LEADER, type Plan, QUIET_MS } from "../plan.ts";
 import { Chance } from "../world/chance.ts";
 

@@ -1,4 +1,22 @@
-/** Plans in which services have standby copies: their users' commands, and the faults that concern copies. */
+/**
+ * Plans in which services have standby copies: their users' commands, and the faults that concern copies.
+ *
+ * These services replace the other services and cron. The agents run their real code for copies, over an in-memory snapshot store,
+ * transport and lease watchdog.
+ *
+ * - Services: There are three services. The first is recovered by hand, and the second automatically. The releases of the third add and
+ *   remove its copy. Each instance writes four times a second. In half of the seeds, two further services share the volumes of the second
+ *   and the third (I75).
+ * - Commands: The same commands as in other seeds with services, and also moves, recoveries, returns to an earlier snapshot, and `data
+ *   restore copy --as`. The user states that a host is off only if it is.
+ * - Faults: Half of the faults of other seeds with services. In addition, the host of an instance that writes loses power, or is cut off
+ *   from the masters, the agents or both. A *set* (the volumes of one instance) becomes full, or a host cannot keep snapshots. The masters
+ *   or etcd fail for longer than a lease. Some restores lose all of etcd's data.
+ * - Checks: I67 to I74 compare what each instance found with what its predecessors wrote, and with every change of a set. They take the
+ *   place of I41's check of the data. I80 compares each move with the pulls of the guests' image, which take two seconds.
+ * - Healing: The user also recovers an instance whose host is gone, accepts an index if the status advises that after a restore, and
+ *   restarts an instance without snapshots. Wall clocks are corrected. Each instance must then get a current copy.
+ */
 import { diskFaultNames } from "../../history/disk-faults.ts";
 import { Chance } from "../world/chance.ts";
 import { drawSecondDiskFaults, drawsDiskFaults } from "../disks/plan.ts";

@@ -1,4 +1,9 @@
-/** The plans in which disks hang, fail or turn read-only while their agents keep answering. */
+/**
+ * The plans in which disks hang, fail or turn read-only while their agents keep answering.
+ *
+ * From seed 1,000 on, every third seed that loses hosts has such disks, on a host, a zone or all hosts at the same time. So do the seeds
+ * with copies. In half of them each host has a second disk, which fails too. I83, I84 and I89 check them.
+ */
 import { ARCHIVE, isSecondDiskFault, secondDiskFaultNames } from "../../history/disk-faults.ts";
 import type { SimService } from "../built-in/service-definitions.ts";
 import { AUTOMATIC } from "../copies/services.ts";

@@ -1,4 +1,8 @@
-/** Adds services that write to host paths to a plan with services and cron, and the commands that fill their hosts. */
+/**
+ * Adds services that write to host paths to a plan with services and cron, and the commands that fill their hosts.
+ *
+ * One of the two services waits for its host, and the other must leave it (I92). No tunnel is blocked in these plans.
+ */
 import { healAt, type Plan } from "../plan.ts";
 import { byTime, drawTimes } from "../timing.ts";
 import { Chance } from "../world/chance.ts";

@@ -1,4 +1,23 @@
-/** Plans about the loss of hosts. Their faults come in episodes, and the cluster is otherwise healthy, so deadlines can be checked. */
+/**
+ * Plans about the loss of hosts. Their faults come in episodes, and the cluster is otherwise healthy, so deadlines can be checked.
+ *
+ * They have three masters, and one to six agents in up to three zones. There is one episode at a time.
+ *
+ * - Services: Two services may get early replacements for instances on a silent host. Four services are *exclusive*, each for a different
+ *   reason, and must not get them. One service is updated during the faults. Cron runs too.
+ * - Episodes: A host or a zone loses power, alone or with the leader and the active frameworks. Its links are cut, work in one direction,
+ *   or flap. Its agents stop or hang. The leader alone is cut off from some or all agents. In some episodes the leader, etcd or the
+ *   services framework also fails for a moment.
+ * - Checks: I49 to I56 compare the reports, discovery, launches and kills with the record of which hosts the masters could really reach.
+ *   Deadlines start again 7 s after a fault of the leader, etcd or the framework. The rate and the fairness of replacements are not
+ *   checked.
+ * - Takeovers: Each instance of a framework names the host of an agent, but has its own links. So it is sometimes lost with that host, and
+ *   sometimes outlives it. I87 checks both.
+ * - Healing: The instances of a service must move back until they are spread evenly. The service is then restarted, scaled up, partly
+ *   killed and scaled down, and must be spread evenly each time without a move.
+ * - Notifications: Half of these plans also have the two channels of ../monitoring. There, a host that is down for 26 s must have an open
+ *   problem.
+ */
 import { hostDiskFaultNames } from "../../history/disk-faults.ts";
 import type { UserCommand } from "../built-in/plan.ts";
 import { Chance } from "../world/chance.ts";

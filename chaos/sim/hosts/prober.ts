@@ -1,4 +1,9 @@
-/** TCP connection attempts over the simulated network. The kernel answers, so a frozen agent accepts and a stopped one refuses. */
+/**
+ * TCP connection attempts over the simulated network. The kernel answers, so a frozen agent accepts and a stopped one refuses.
+ *
+ * A host without power or link does not answer. Masters probe hosts in the plans of this folder, in all seeds with services and cron, and
+ * in even-numbered seeds from 256 on. Of the invariants I49 to I56, only I50 is checked outside the plans of this folder.
+ */
 import type { ConnectOutcome, HostProber } from "../../../src/core/interfaces/host-prober.ts";
 import { onAbort } from "../../../src/util/async/abort.ts";
 import type { Network } from "../world/network.ts";

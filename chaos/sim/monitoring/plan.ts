@@ -1,4 +1,21 @@
-/** Plans in which the services framework sends notifications, and autoscales a service. */
+/**
+ * Plans in which the services framework sends notifications, and autoscales a service.
+ *
+ * They replace the other services and cron, and have half of the kinds of fault of other seeds with services, for two and a half minutes.
+ *
+ * - Outages: The processes of one or two services exit soon after they start. One service is then down, and the other is in a crash loop.
+ *   The user repairs each service some time after its notification.
+ * - Channels: One channel always works. The other refuses requests for a while, or takes them and does not respond. In half of the seeds,
+ *   it also refuses the details of all problems or of all recoveries. In half of the seeds, the sender sometimes dies directly after a
+ *   delivery.
+ * - Load: The load of an autoscaled service changes in steps, and is measured as CPU use or as requests. The reports of one agent, or all
+ *   reports, are lost for a while. The user applies new releases.
+ * - Checks: I76 compares what the channels received with the outages. I77 compares each change of the count with the reports that its term
+ *   had.
+ *
+ * The stored channels, their HTTP and mail clients, and the measurements of agents and ingresses are not simulated. I76 checks the
+ * incidents of hosts, masters and services, but not those of rollouts, jobs, backups, copies or certificates.
+ */
 import { Chance } from "../world/chance.ts";
 import { healAt, type Plan, QUIET_MS } from "../plan.ts";
 import { drawTimes } from "../timing.ts";

@@ -1,4 +1,9 @@
-/** A second service, whose data is in a directory of its host: what its user does, and where that data really is (I90). */
+/**
+ * A second service, whose data is in a directory of its host: what its user does, and where that data really is (I90).
+ *
+ * A quarter of the stories have this service. It is updated, renamed, rolled back, removed, drained and released. It starts only on the
+ * host of its directory, and never twice there (I90). A restore of etcd undoes the releases since its backup.
+ */
 import { remove, rollback } from "../../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { releaseHome } from "../../../../../../src/frameworks/services/machine/commands/release-home.ts";
 import { serviceProblems } from "../../../../../../src/frameworks/services/problems.ts";

@@ -1,4 +1,14 @@
-/** Draws a story from a seed, plays it, and reduces one that breaks a promise. */
+/**
+ * Draws a story from a seed, plays it, and reduces one that breaks a promise.
+ *
+ * Four hosts lose power or their disks, are cut off, drained or declared gone, also for hours. The framework crashes, the leader changes,
+ * and etcd is restored up to twice, also to a backup from before the first `apply`. In a quarter of the stories, the host of the writer, of
+ * a copy or of both returns to an earlier state, with or without a reboot. That sets back the volumes, but not the agent's journal. A sixth
+ * have a second index.
+ *
+ * A quarter of the stories follow the outline (outlines.ts) of a dangerous situation, with other waits and with random steps in between.
+ * The rest are random throughout.
+ */
 import { seededRandom } from "../../../../../../src/util/base/random.ts";
 import { MINUTE, SECOND } from "../copies/copy-cluster.ts";
 import { Directory } from "./directory.ts";

@@ -1,4 +1,9 @@
-/** The user of a story. It knows only what the commands show, and its statements that a host is off are true. */
+/**
+ * The user of a story. It knows only what the commands show, and its statements that a host is off are true.
+ *
+ * It runs every `data` command, renames, removes, restores and rolls back the service, applies it again with or without its kept volumes,
+ * and follows the advice of the status.
+ */
 import { isVerified } from "../../../../../../src/frameworks/services/machine/volumes/copies/sets.ts";
 import { cancelRestore, requestBackup, restoreBackup } from "../../../../../../src/frameworks/services/features/backups/machine/backup-commands.ts";
 import { applyEmpty } from "../../../../../../src/frameworks/services/features/backups/machine/first-starts.ts";

@@ -1,4 +1,15 @@
-/** Four hosts with one service, and what is really on their disks. It throws a `Violation` as soon as a promise about data is broken. */
+/**
+ * Four hosts with one service, and what is really on their disks. It throws a `Violation` as soon as a promise about data is broken.
+ *
+ * Each write has an identity (writes.ts), with which these promises are checked:
+ *
+ * - There is one writer (I67).
+ * - No instance starts on old or other data without a stated loss (I69, I65).
+ * - No write or promised snapshot is destroyed unasked (I72, I82).
+ * - An empty volume gets no traffic beside earlier data, and an outdated plain volume gets none beside newer data (I65).
+ * - No index is held as rolled back without a cause.
+ * - When the faults end, the advice of the status must lead to a ready instance with a current copy (I74).
+ */
 import { EXIT_STATUS_LABEL } from "../../../../../../src/core/model/labels.ts";
 import { takenAtOf } from "../../../../../../src/core/model/volumes/copy-tasks.ts";
 import { wantsCopy } from "../../../../../../src/frameworks/services/definitions/durability.ts";
