@@ -1,4 +1,13 @@
-/** Adds a limit on nesting, conversions of 64-bit integers and two fast paths to the reader of `@bufbuild/protobuf`. Every method throws for malformed input. */
+/**
+ * Adds a limit on nesting, conversions of 64-bit integers and two fast paths to the reader of `@bufbuild/protobuf`. Every method
+ * throws for malformed input.
+ *
+ * A whole codec of our own saved too little: docs/internals/decisions.md has the figures. To measure that, a tenth of the three masters'
+ * codec calls were recorded under the load of the benchmark `lives`, reduced to 20 agents and one framework, which gave 32 calls for a
+ * task's life. One process then replayed them through the same generated code with each codec in turn, 25 times, and took the median of
+ * `process.cpuUsage()`. The machine had two busy cores of a 2 GHz Xeon. That was without the reused writer in ../encoded.ts and the two
+ * fast paths in this file, which narrow the gap.
+ */
 import { BinaryReader } from "@bufbuild/protobuf/wire";
 
 export { WireType } from "@bufbuild/protobuf/wire";

@@ -2,6 +2,14 @@
  * Hosts for tests that run `mesarch setup` and `mesarch join` as root. Each has its own network, processes, name, /etc, /var, /run
  * and /root, so this machine's files, users and systemd are out of its reach. The hosts share a switch, and have no route to any
  * other network.
+ *
+ * A test controls a host with these calls:
+ *
+ *   sh(script)        runs a script as the host's root
+ *   load(url)         returns the functions of a module, which run in the host's network
+ *   setLink("down")   makes the host's packets vanish
+ *   cutPower()        drops the host's packets, and ends its processes
+ *   boot()            brings the host back with its files
  */
 import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";

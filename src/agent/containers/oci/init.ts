@@ -3,6 +3,10 @@
  *
  * It runs inside the container with the task's own user, capabilities and limits, so controlling it gains a task nothing. An image
  * needs no shell: the few programs that init uses are mounted read-only, with their libraries and their dynamic loader.
+ *
+ * Init is a shell rather than tini, because hosts need not have tini. Tini also exits with its child, which would end the grace period of a
+ * server behind a shell. Nor can init stay outside the container: a host process in the task's PID namespace would let a task with
+ * `SYS_PTRACE` escape.
  */
 import { basename, join } from "node:path";
 import { runProgram, TOOL_TIMEOUT_MS } from "../../../util/programs/run-program.ts";

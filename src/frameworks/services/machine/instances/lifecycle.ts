@@ -1,4 +1,15 @@
-/** Names the state of an instance, and what follows from each state. docs/internals/lifecycles.md has the diagram. */
+/**
+ * Names the state of an instance, and what follows from each state.
+ *
+ * The instance's task can end in any state:
+ *
+ *                                          +-- agent drained --> leaving --+
+ *                                          |                               v
+ *   waiting --offer--> starting <-----> serving --updated, scaled, …--> stopping --task ended--> forgotten
+ *                          ^     checks    ^                               ^
+ *                          |               |  host silent, and back        | the replacement stays
+ *                          +--> outOfContact --too long--> lost --back--> returned --> serving, if it stays itself
+ */
 import type { Instance } from "./instance-state.ts";
 
 /**

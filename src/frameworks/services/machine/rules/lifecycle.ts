@@ -1,4 +1,17 @@
-/** The named states of a volume. docs/internals/lifecycles.md has their diagram. */
+/**
+ * The named states of a volume.
+ *
+ * Only `retired` leads to the DESTROY of a writer:
+ *
+ *   creating --its task starts--> active --service removed, or set aside--> kept --expiry, purge--> retired --> destroyed
+ *      |   |                      ^ | | |  <----- restore, switch back -----                         ^  ^
+ *      |   +--> reserved --launch-+ | | +------------------ wipe on a reachable host ----------------+  |
+ *      |                            | +--import--> importing --accept--> active                         |
+ *      |                            +--agent gone--> lost --accept, refill--> record deleted            |
+ *      +------------------------------- its task never started -----------------------------------------+
+ *
+ * While an index has a lost volume, the instance on its replacement is held: it runs, but is not ready.
+ */
 import type { VolumeRecord } from "../records.ts";
 
 export type VolumeStage =

@@ -1,6 +1,14 @@
 /**
  * The stored state of the copies of one index (section 21). All of it is part of the writer's `VolumeRecord`, so one write changes it,
  * and the copies stay with their data through removals, wipes and restores.
+ *
+ * A copy has these states, and is kept and retired with its writer:
+ *
+ *   wanted --offer--> created --first round--> good <--> out of service: gets a stand-in after 10 minutes
+ *                                               | ^ \
+ *                                               | |  +<--> surplus --proven again at its offer--> destroyed
+ *                             move or recovery  v |  move
+ *                                              writer --recovery--> replaced --host returns--> sealed --purge--> retired
  */
 import type { CopyProblem, CopyReport, ImagesReport, SetAddress, SnapshotId, TransferWait } from "../../../../../core/model/volumes/copy-tasks.ts";
 import type { LaunchOrigin } from "../../../../../sdk/index.ts";

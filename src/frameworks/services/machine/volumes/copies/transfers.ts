@@ -1,4 +1,16 @@
-/** Takes a move or a recovery through its stages (21.4, 21.5). Each step depends only on what is stored, so any term can continue it. */
+/**
+ * Takes a move or a recovery through its stages (21.4, 21.5). Each step depends only on what is stored, so any term can continue it.
+ *
+ * The new generation is stored with the stage `starting`:
+ *
+ *   copying --> reserving --move--> syncing --> stopping --> handover --> starting --ready--> done
+ *                   |                            ^    |                    ^   ^
+ *                   +------ recover -------------+    +-- host is off, or -+   |
+ *                   |                                     has the snapshot     |
+ *                   +------ automatic --> fencing --lease has ended------------+
+ *
+ * Any stage before starting can end in failed. The instance then continues on its old host.
+ */
 import { claimLimits } from "../../../../../core/model/offers/claims.ts";
 import type { CopyProblem } from "../../../../../core/model/volumes/copy-tasks.ts";
 import { TaskState } from "../../../../../sdk/index.ts";
