@@ -1,4 +1,11 @@
-/** The bytes of a task that the tables keep at rest (4.7). A loaded task keeps its stored rows, and any other task is encoded. */
+/**
+ * The bytes of a task that the tables keep at rest (4.7). A loaded task keeps its stored rows, and any other task is encoded.
+ *
+ * A load decrypts a task only if the indexes read its definition: the task is starting, has a volume, or has ended. Any other task is
+ * decrypted at its first use. If its ciphertext is damaged, it stays encrypted, like a task with another key (13.16). If the ciphertext is
+ * authentic but does not parse, its key is also reported (3.10). A reconciliation decrypts nothing. Nor does a new leader's scan for tasks
+ * to rewrite, unless that master has a previous key.
+ */
 import { withState } from "../core/registry/state-rows.ts";
 import type { PackedTask, ReconciledStatus } from "../core/registry/task-summary.ts";
 import { CopyingReader } from "../wire/counting-reader.ts";

@@ -14,6 +14,9 @@
  *   has the id of a stream that opens or reports       together with that one, so that a clone meets its original (8.6)
  *
  * Within each rank, principals take turns. The queue decides only the order: every session is fenced and settled in the same way.
+ *
+ * A handshake is in progress until the leader has handled the report. An agent that takes over 100 ms to report does not count meanwhile,
+ * so dead hosts delay others only briefly. A busy leader may queue one more handshake for each other input that has priority (3.17).
  */
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { Clock } from "../../util/async/clock.ts";

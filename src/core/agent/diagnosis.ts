@@ -1,6 +1,9 @@
 /**
  * Reports why a running task does not become healthy, from the first failure on (7.7). Mesos sends no update during the grace period, so
  * only tasks with `DIAGNOSE_LABEL` get these status labels.
+ *
+ * An update during the grace period leaves `healthy` as it was. `OTHER_PORTS_LABEL` lists up to five ports on which the task listens while
+ * none of its published or checked ports is open.
  */
 import type { Label, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { ListeningSocket, ProbeResult } from "../interfaces/checks.ts";

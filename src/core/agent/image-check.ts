@@ -1,4 +1,13 @@
-/** Combines a task's health check with that of its image (7.7). */
+/**
+ * Combines a task's health check with that of its image (7.7).
+ *
+ * An instance of a service has `mesarch.instance` as its first label, and discovery information. If it has an image, its first update has
+ * the label `mesarch.image`: the image's volumes without a mount and its exposed ports, as JSON. A restarted agent adds that label if it is
+ * missing.
+ *
+ * With the task label `mesarch.image_health_check`, the status label also has the image's health check, with the overrides in the task's
+ * label. The agent runs that check, and never kills for it. A command of more than 4,096 characters is not used.
+ */
 import { type HealthCheck, HealthCheck_Type, type TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import { type ImageFacts, imageFactsIn } from "../model/images/image-facts.ts";
 import { type AgentTask, latestUpdate } from "./state.ts";

@@ -2,6 +2,12 @@
  * Finds out whether a task listens only on loopback, where its checks reach it but its clients do not (7.7). Tasks with
  * `PUBLISHED_PORTS_LABEL` are scanned, and so are instances of services whose start no check observes. The results are labels of the
  * task's status, so the journal stores them.
+ *
+ * An agent on Linux reads the listening sockets of the task's network, without connecting to them. It does so before it reports a task as
+ * healthy or a changed check result, and at the intervals below.
+ *
+ * An instance without checks in its own network is scanned too. `OPEN_PORTS_LABEL` lists the first 16 ports that it has opened beyond
+ * loopback.
  */
 import type { Label } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { ListeningSocket } from "../interfaces/checks.ts";

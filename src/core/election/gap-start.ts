@@ -14,6 +14,9 @@
  *
  * A leader reports in its heartbeats and in the head of each batch. If no heartbeat has reached this process, the last batch must be dated.
  * Only that depends on the masters' wall clocks. Times that end in `At` are on this process's monotonic clock.
+ *
+ * A report has the time since the leadership began, and any gap that the leader's row lacks: a stall (5.10), a handover, or its own
+ * failover. The last batch is dated by the wall clock in `head`, unless the revisions of this master's own barriers contradict that.
  */
 import { compareEpochs, type Epoch, NO_EPOCH } from "../../util/base/epoch.ts";
 import type { ServingState } from "../../wire/gen/mesarch/v1/peers.ts";

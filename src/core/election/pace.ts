@@ -11,6 +11,13 @@
  *   leads, or has something new to report                    calm: it accepts that standbys rest
  *   knows a master that is alert                             calm
  *   otherwise                                                resting: its next heartbeat may take a second
+ *
+ * A master is also alert while another hands over or is stuck, and one that does not state its pace counts as alert. A resting standby
+ * still checks for news in each interval, and answers an alert master immediately.
+ *
+ * The silence of a resting standby, and the age of its vote, count from the end of that second, or from the last interval in which the
+ * observer was not alert. Each rest displaces ten of the standby's recorded intervals (heartbeats.ts), so earlier slowness is forgotten as
+ * quickly as in a busy cluster.
  */
 
 export type Pace = "alert" | "calm" | "resting";

@@ -51,7 +51,10 @@ export const CHECK_FAILURE_LABEL = "mesarch.check_failure";
 /** The TCP ports on which the task listens while none of its published ports is open, separated by commas. */
 export const OTHER_PORTS_LABEL = "mesarch.other_ports";
 
-/** A task label with any value. Until its health check first passes in the grace period, the check's delay replaces a longer interval. */
+/**
+ * A task label with any value. Until its health check first passes in the grace period, the check's delay replaces a longer interval.
+ * The pause is at least one second.
+ */
 export const START_INTERVAL_LABEL = "mesarch.start_interval";
 
 /** A status label of a service's instance: the `ImageFacts` as JSON. */

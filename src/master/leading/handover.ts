@@ -9,6 +9,8 @@
  *               stays idle for 300 ms, and then exits               takes over the agents and frameworks
  *
  * Every wait is bounded. If no successor deletes m1's key, m1 deletes it itself.
+ *
+ * The other masters keep their links to m1 for up to a second, so that the takeover does not have to close and reopen them.
  */
 import type { Fence, Store } from "../../core/interfaces/registry.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";

@@ -1,4 +1,10 @@
-/** What a leader does beside leading: compacts the store's history and watches its size (13.3). */
+/**
+ * What a leader does beside leading: compacts the store's history and watches its size (13.3).
+ *
+ * The leader tracks which revision is five minutes old. For the time before it led, it uses the rows of former leaderships, which record
+ * the revision at which they queued and the cluster clock when they began. A master queues long before it leads, so this estimate lags by
+ * one leadership for each master. Future revisions, which come from an etcd that the rows were copied from, are ignored.
+ */
 import type { Clock } from "../../util/async/clock.ts";
 import { withDeadline } from "../../util/async/abort.ts";
 import type { Tables } from "../../core/registry/tables.ts";

@@ -9,6 +9,17 @@
  * The task has its pipes open for reading too, so it never gets SIGPIPE.
  *
  * Runs of older releases and runs on hosts without /proc have neither file. They append to their logs directly.
+ *
+ * These processes end when the last writer closes the pipe. Except under bash, the supervisor is a subshell, which `ps` shows with the
+ * monitor's command line and the name `log-copier`.
+ *
+ * - To rotate a log, the agent copies it, pauses `cat` with SIGSTOP, copies the rest, truncates the log and resumes `cat`. If the agent
+ *   dies meanwhile, a shell that it started for the rotation resumes `cat`.
+ * - If `cat` is killed or cannot write, its supervisor starts another one.
+ * - If both are killed, the agent starts new ones within 10 s, or the monitor does when the command ends. Until then the command blocks
+ *   once its pipe is full.
+ * - When the command ends, the monitor waits until `cat` has emptied the pipe, or has written more than the pipe can hold. It gives up
+ *   after about 30 s, as on a disk that hangs.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -3,6 +3,9 @@
  * memory, and blocks its event loop.
  *
  * The shell reads one command a line, and responds to each with one line. It has no state that must survive, and exits with the agent.
+ *
+ * The shell starts with the first run. If it fails, or stalls for 10 s, the agent forks the monitor itself, as it does for terminals and
+ * sessions and on hosts without /proc. A second monitor is harmless, because only one can claim `start`.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
