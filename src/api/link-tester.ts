@@ -1,6 +1,9 @@
 /**
  * The rounds in which an agent or a master tests its links (29.1). It reports what failed, and the masters decide whether that is a link.
  * A host that has failed lately is also tested between the rounds.
+ *
+ * An agent retests a master's host only for 24 s after its turn, unless its link is one of the first 16 to that host that a master has
+ * confirmed.
  */
 import type { ProbePort } from "../core/interfaces/link-prober.ts";
 import { isSymptom, type PortOutcome, ROUND_MS } from "../core/model/network/links.ts";

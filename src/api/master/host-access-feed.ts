@@ -3,6 +3,8 @@
  *
  * The list has two parts: the sources from the registry, and the hosts of the masters. The first grows with the cluster, and a failover
  * changes only the second. So the first part is omitted for an agent that already has it.
+ *
+ * The agent's report has the digest of that part. An agent that no longer has the omitted sources closes its stream, and reports again.
  */
 import { hash } from "node:crypto";
 import { parseHostPort } from "../../core/model/network/host-port.ts";

@@ -2,6 +2,9 @@
  * Opens the agent's connections for tenants (25.7). The rules recognize a socket by the user that created it, and Node cannot change the
  * user of one thread. So a helper process with a uid of the tenant's identity resolves the name, connects, and passes the socket back.
  * The kernel then judges every packet as it does those of the tenant's tasks, wherever a name or a redirect has led.
+ *
+ * Each group that contains a project, down to the third level, leaves one of the owner's helpers for its other groups, once it uses one
+ * itself.
  */
 import { Socket } from "node:net";
 import { identityKey, type NetworkIdentity } from "../../../core/model/network/network-policy.ts";

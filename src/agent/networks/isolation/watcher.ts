@@ -2,6 +2,9 @@
  * Restores the rules of the isolation after a reload of the host's firewall, also while the agent is down (25.6).
  * The agent saves its rules in a file, and a shell script that outlives the agent loads them when they are missing. Until it has, its
  * guard drops the packets of containers (25.8).
+ *
+ * The watcher ends, and leaves the tables, when an agent of an earlier release has stored its membership or has written the tables. An
+ * agent replaces the watcher of another release.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync } from "node:fs";

@@ -1,4 +1,14 @@
-/** The three steps of an upload, and the check of the images that a change names. The caller checks permissions. */
+/**
+ * The three steps of an upload, and the check of the images that a change names. The caller checks permissions.
+ *
+ * A deploy token removes only the images of its own project (23.5). So that it finds room, an owner's own upload also removes images while
+ * they take more than three quarters of the limit, or of the disk's room. A token's unapplied uploads do not count for that, and an owner's
+ * upload always removes the images of tokens first.
+ *
+ * An owner's upload that needs room also deletes the blobs that belong to no image and that no upload has needed for 15 minutes, including
+ * those of its tokens. A token deletes only such blobs of its own staging directory. A standby deletes those of the owner with every
+ * removal.
+ */
 import { promisify } from "node:util";
 import { gunzip } from "node:zlib";
 import {

@@ -1,4 +1,10 @@
-/** Acknowledges the end of an instance only when no table can lead to it. Until then, its agent holds its ports and addresses (28.2). */
+/**
+ * Acknowledges the end of an instance only when no table can lead to it. Until then, its agent holds its ports and addresses (28.2).
+ *
+ * The task's label `mesarch.launch_facts` has the time of the launch, and whether the service had routes. The terminal status repeats it,
+ * so a term needs no record of the instance. If the service has been removed too, the term assumes that it had routes. Without the label
+ * and the record, it also assumes that every sender knew the instance.
+ */
 import { holdIn, launchFactsIn } from "../../../../core/model/network/address-holds.ts";
 import { COPY_LABEL } from "../../../../core/model/volumes/copy-tasks.ts";
 import { labelOf } from "../../../../core/model/labels.ts";
