@@ -239,10 +239,12 @@ export class MasterReport {
   /** @param obstacle why nobody is going to lead, if something is known to be in the way. */
   async answerStale(request: OperatorRequest, caller: Caller, obstacle?: string): Promise<OperatorResponse | undefined> {
     const { follower, options } = this.#options;
-    // The tables can change while the answer is built.
-    const [epoch, revision] = [follower.tables.head?.epoch, follower.shownRevision];
+    const position = () => ({ epoch: follower.tables.head?.epoch, revision: follower.shownRevision });
+    const before = position();
     const answer = await this.#fromTables(request, { policy: options.machine.policy, caller });
     if (answer === undefined) return undefined;
+    // A search may find a row that has arrived meanwhile (I3). Any other answer has the rows of its beginning (I24).
+    const { epoch, revision } = request.call?.$case === "getTask" || isSearch(request.call) ? position() : before;
     if (answer.$case === "status") {
       const outage = this.#outage(obstacle);
       answer.value.warnings.push(...outage);

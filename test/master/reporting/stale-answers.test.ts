@@ -56,3 +56,20 @@ test("I24 a standby lets other work run while it lists tasks, and shows them as 
     Array(80).fill(TaskState.TASK_RUNNING),
   );
 });
+
+test("I3 a standby's search names a revision that has the task which it has found", async (t) => {
+  const launchId = "f".repeat(32);
+  const record = TaskRecord.fromPartial({ launchId, frameworkId: "f1", agentId: "a1", role: "*", ...RUNNING, info: { taskId: { value: "new.x" } } });
+  const changed = { ...record, launchId: "99".padStart(32, "0") };
+  const searches = [
+    [record, { $case: "getTask", value: { id: "new." } }],
+    [changed, { $case: "listTasks", value: { query: { search: "new" } } }],
+  ];
+  for (const [row, call] of searches) {
+    const { ask } = standby((follower) => {
+      follower.tables.apply({ table: "tasks", id: row.launchId, record: row });
+      follower.shownRevision = 8;
+    });
+    t.like(await ask(call), { revision: 8, answer: { value: { tasks: [{ record: { info: { taskId: { value: "new.x" } } } }] } } }, call.$case);
+  }
+});
