@@ -9,6 +9,7 @@ import { copyLabel } from "../../src/core/model/volumes/copy-labels.ts";
 import type { Change } from "../../src/core/registry/change.ts";
 import { stateKey, stateOf } from "../../src/core/registry/state-rows.ts";
 import { Tables } from "../../src/core/registry/tables.ts";
+import { dumpPage } from "../../src/core/views/registry-dump.ts";
 import { encodeChange } from "../../src/master/registry-codec.ts";
 import { RegistryLoader } from "../../src/master/registry-loader.ts";
 import { decodeRevision } from "../../src/master/registry-reader.ts";
@@ -91,6 +92,20 @@ test("4.7, 13.9: a part of a response decrypts few tasks, even if all are hidden
     parts,
     [128, 128, 128, 16].map((decrypted) => ({ rows: 0, decrypted })),
   );
+});
+
+test("4.7, 13.9: a page of the dump decrypts few tasks, and the pages have each task once", (t) => {
+  const ids = Array.from({ length: 400 }, (_, i) => String(i).padStart(32, "0"));
+  const { tables, opened } = load(ids.map((launchId) => rowOf({ ...instance(), launchId })));
+  const keys: string[] = [];
+  let after = "";
+  do {
+    const { rows, next } = dumpPage(tables, { kinds: [], after, limit: 0 }, true);
+    t.true(opened.splice(0).length <= 128);
+    keys.push(...rows.map(({ key }) => key.slice("t/".length)));
+    after = next;
+  } while (after !== "");
+  t.deepEqual(keys, ids);
 });
 
 test("4.7, 4.6: a loaded task has the state of its state row, with the ids that this row omits", (t) => {

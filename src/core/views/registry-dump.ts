@@ -4,7 +4,7 @@ import { keyPrefixes, type TableName } from "../registry/change.ts";
 import type { Tables } from "../registry/tables.ts";
 import type { Rows } from "../registry/tables/rows.ts";
 import type { SortedRows } from "../registry/tables/sorted-rows.ts";
-import type { TaskTable } from "../registry/tables/tasks.ts";
+import { MAX_DECODED_BYTES, type TaskTable } from "../registry/tables/tasks.ts";
 import type { AgentRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { dumpedEntry } from "./stores.ts";
 import { redactField } from "../model/redaction/tasks.ts";
@@ -34,6 +34,7 @@ export function dumpPage(tables: Tables, request: DumpRegistry, withSecrets: boo
   const limit = Math.min(request.limit === 0 ? DEFAULT_ROWS : request.limit, MOST_ROWS);
   const rows: RegistryPage["rows"] = [];
   let characters = 0;
+  const decodedLimit = tables.tasks.decodedBytes + MAX_DECODED_BYTES;
   for (const table of dumped) {
     const prefix = keyPrefixes[table];
     if (request.kinds.length > 0 && !request.kinds.some((name) => isNamed(table, name))) continue;
@@ -44,7 +45,8 @@ export function dumpPage(tables: Tables, request: DumpRegistry, withSecrets: boo
       const record = dumpedRecord(tables, table, id);
       const json = rows.length < limit ? jsonOf(record, withSecrets) : "";
       characters += json.length;
-      if (rows.length === limit || (characters > PAGE_CHARACTERS && rows.length > 0)) return { rows, next: rows.at(-1)!.key };
+      const isFull = characters > PAGE_CHARACTERS || tables.tasks.decodedBytes > decodedLimit;
+      if (rows.length === limit || (isFull && rows.length > 0)) return { rows, next: rows.at(-1)!.key };
       rows.push({ key: `${prefix}/${id}`, json });
     }
   }

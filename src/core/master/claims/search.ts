@@ -2,6 +2,7 @@
 import type { Forecast } from "../../allocator/forecast.ts";
 import { claimLimits, takeFor } from "../../model/offers/claims.ts";
 import { comparePriorities } from "../../model/offers/priority.ts";
+import { MAX_DECODED_BYTES } from "../../registry/tables/tasks.ts";
 import type { Candidate, Claim, Hold, Search } from "../state/claims.ts";
 import { hasConfirmationBacklog } from "../state/confirmation-backlog.ts";
 import { clusterClock, type MasterState } from "../state/state.ts";
@@ -80,11 +81,13 @@ function needsSearch(state: MasterState, claim: Claim): boolean {
 
 /** Examines the next agents. Returns whether the search is complete. */
 function advance(state: MasterState, now: number, forecast: Forecast, claim: Claim, search: Search): boolean {
-  const { agents } = state.tables;
+  const { agents, tasks } = state.tables;
   const { candidates } = search;
   const pinned = claim.message.agentId?.value;
   const count = Math.min(search.agentsLeft, AGENTS_AT_ONCE);
   const next = pinned === undefined ? agents.idsAfter(search.after, count) : [pinned];
+  // `costOf` does not know which tasks are large, or must be decrypted (4.7).
+  const decodedLimit = tasks.decodedBytes + MAX_DECODED_BYTES;
   let spent = 0;
   for (const agentId of new Set([...next, ...agents.idsAfter("", count - next.length)])) {
     const candidate = examine(state, now, forecast, claim, agentId);
@@ -93,7 +96,7 @@ function advance(state: MasterState, now: number, forecast: Forecast, claim: Cla
     search.after = agentId;
     search.agentsLeft -= 1;
     spent += costOf(state, claim, agentId);
-    if (spent >= STEP_BUDGET) break;
+    if (spent >= STEP_BUDGET || tasks.decodedBytes >= decodedLimit) break;
   }
   const enough = candidates.some(({ victims }) => victims <= 1) ? ENOUGH_CANDIDATES : 10 * ENOUGH_CANDIDATES;
   return search.agentsLeft <= 0 || spent === 0 || candidates.length >= enough;

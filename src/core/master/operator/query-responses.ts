@@ -1,5 +1,6 @@
 /** Streams long responses to operators. Each part is produced on demand, in its own step (13.9). */
 import { contentSize } from "../../../util/base/content-size.ts";
+import { MAX_DECODED_BYTES } from "../../registry/tables/tasks.ts";
 import { runQuery, type Row } from "../../views/mesos/queries.ts";
 import { visible } from "../../views/mesos/visible.ts";
 import { viewFilterFor } from "../../views/view-filter.ts";
@@ -13,8 +14,6 @@ const ROWS = 250;
 const FIRST_ROWS = 50;
 const BYTES = 128 * 1024;
 const MAX_SCANNED = 1_000;
-/** A task that is hidden from the caller adds no row and no bytes, but may have to be decrypted (4.7). */
-const MAX_DECODED_BYTES = 512 * 1024;
 
 export function begin(state: MasterState, tx: Tx, { token, caller, question }: Extract<Input, { kind: "rowsWanted" }>): void {
   const filter = viewFilterFor(state.tables, state.policy, caller);
@@ -33,6 +32,7 @@ function sendNextPart(state: MasterState, tx: Tx, token: Token, maxRows: number)
   const rows: Row[] = [];
   let bytes = 0;
   const { tasks } = state.tables;
+  // A task that is hidden from the caller adds no row and no bytes, but may have to be decrypted (4.7).
   const decodedLimit = tasks.decodedBytes + MAX_DECODED_BYTES;
   for (let scanned = 0; scanned < MAX_SCANNED && rows.length < maxRows && bytes < BYTES && tasks.decodedBytes < decodedLimit; scanned++) {
     const { done, value } = answer.next();

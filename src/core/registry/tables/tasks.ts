@@ -23,6 +23,8 @@ import { priorityOfTask } from "../../model/offers/priority.ts";
 
 /** A saturated leader has thousands of short tasks in progress. Packing them between their changes would cost it a third of its rate. */
 export const RECENT_TASKS = 10_000;
+/** A scan ends its step when it has added this much to `decodedBytes`. That is about a hundred decryptions. */
+export const MAX_DECODED_BYTES = 512 * 1024;
 
 type Row = TaskRecord | TaskSummary;
 
