@@ -1,6 +1,6 @@
 /** Serves the operator service as JSON. `OperatorCalls` authorizes, audits and limits each call, as it does for gRPC. */
 import type { Redactor } from "../../../core/model/redaction/fields.ts";
-import { tasksForOutput } from "../../../core/model/redaction/output.ts";
+import { tasksForApi } from "../../../core/model/redaction/output.ts";
 import { taskForPage } from "../../../core/model/redaction/tasks.ts";
 import { MesarchError, toMesarchError } from "../../../util/base/errors.ts";
 import { type ChangeKind, CHANGE_KINDS, type ChangeSummary } from "../../../core/model/browser/browser-api.ts";
@@ -23,7 +23,7 @@ const ROW_DEPTH = 4;
 const EVENT_DEPTH = 2;
 
 /** Even an admin's browser gets no secrets. The page of one task shows its command and labels on request. */
-const ROW_REDACTORS: Readonly<Record<string, Redactor>> = { listTasks: tasksForOutput, getTask: taskForPage };
+const ROW_REDACTORS: Readonly<Record<string, Redactor>> = { listTasks: tasksForApi, getTask: taskForPage };
 
 interface Services {
   readonly operators: OperatorCalls;
@@ -85,7 +85,7 @@ async function streamChanges(exchange: Exchange, browsers: BrowserService): Prom
 }
 
 async function* lines(summaries: AsyncIterable<ChangeSummary>): AsyncGenerator<Uint8Array, void> {
-  for await (const summary of summaries) yield* jsonLine(summary, EVENT_DEPTH, tasksForOutput);
+  for await (const summary of summaries) yield* jsonLine(summary, EVENT_DEPTH, tasksForApi);
 }
 
 function readFilter(query: URLSearchParams): ChangeFilter {

@@ -49,6 +49,8 @@ const OUTPUT_FIELDS: FieldRedactors = {
   data: hide,
 };
 
+const TYPED_FIELDS: FieldRedactors = { ...OUTPUT_FIELDS, data: () => new TextEncoder().encode(HIDDEN) };
+
 /** Redacts data that contains the definitions of services or jobs. */
 export function definitionsForOutput<T>(value: T): T {
   return redactFields(value, OUTPUT_FIELDS);
@@ -57,6 +59,11 @@ export function definitionsForOutput<T>(value: T): T {
 /** Redacts data that contains the messages of Mesos, such as tasks, executors and frameworks. */
 export function tasksForOutput<T>(value: T): T {
   return redactFields(withoutSecrets(value), OUTPUT_FIELDS);
+}
+
+/** Like `tasksForOutput`, but bytes stay bytes, because a client may decode each field by its type. */
+export function tasksForApi<T>(value: T): T {
+  return redactFields(withoutSecrets(value), TYPED_FIELDS);
 }
 
 /** Redacts the prose in a framework's response. Its definitions stay whole, because commands compute with them. */
