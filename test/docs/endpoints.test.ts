@@ -1,9 +1,6 @@
 /** docs/reference/endpoints.md has the endpoints of the frameworks' tables of routes. */
 import test from "ava";
-import { chronosRoutes } from "../../src/frameworks/cron/api/chronos.ts";
-import { nativeRoutes } from "../../src/frameworks/cron/api/native.ts";
-import { pageRoutes } from "../../src/frameworks/cron/api/pages.ts";
-import { secretUserRoutes } from "../../src/frameworks/cron/api/secret-users.ts";
+import { routes as cronRoutes } from "../../src/frameworks/cron/api/api.ts";
 import { allRoutes } from "../../src/frameworks/services/assembly/endpoints.ts";
 import { missingFrom, readReference, rowsOf } from "./reference-page.ts";
 
@@ -14,7 +11,7 @@ const patternOf = (request: string): string => request.replace(/ (?:\/v1)?\/sche
 
 for (const [name, text, routes] of [
   ["services", services, allRoutes],
-  ["cron", cron, { ...nativeRoutes, ...pageRoutes, ...secretUserRoutes, ...chronosRoutes }],
+  ["cron", cron, cronRoutes],
 ]) {
   test(`the reference has every endpoint of the ${name} framework, and no others`, (t) => {
     const documented = rowsOf(text, "request").flatMap(({ names }) => names.map(patternOf));

@@ -8,7 +8,7 @@ import { pageRoutes } from "./pages.ts";
 import { secretUserRoutes } from "./secret-users.ts";
 import { transferRoutes } from "./transfer.ts";
 
-const routes: Routes<ApiContext> = { ...nativeRoutes, ...pageRoutes, ...secretUserRoutes, ...transferRoutes, ...chronosRoutes };
+export const routes: Routes<ApiContext> = { ...nativeRoutes, ...pageRoutes, ...secretUserRoutes, ...transferRoutes, ...chronosRoutes };
 
 export function handleRequest(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   return dispatch(routes, context, request);
