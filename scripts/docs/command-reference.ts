@@ -25,6 +25,10 @@ const allCommands: readonly Command[] = topCommands.flatMap(withSubcommands);
 const SHORT_DESCRIPTION = 35;
 /** If a command has this many options and each has a variable, the page states that once. */
 const MANY_OPTIONS = 4;
+/** The headings of so few subcommands need no index above them. */
+const FEW_SUBCOMMANDS = 5;
+/** The page states these short names once. */
+const USUAL_ALIASES: Readonly<Record<string, string>> = { list: "ls", remove: "rm" };
 /** The variable at the end of an option's description, alone or after the default. */
 const VARIABLE = / \(env \w+\)$|; env \w+(?=\)$)/;
 const CONNECTION_FLAGS = Object.keys(connectionOptions).map((key) => `--${key}`);
@@ -38,8 +42,29 @@ const optionGroups: readonly OptionGroup[] = [
   optionGroup("etcd", "snapshot save", /^--etcd-/),
   optionGroup("configuration", "master", /^--(config|show-config)$/),
   optionGroup("logs", "master", /^--log-(level|file)$/),
-  optionGroup("rollout", "service scale", /^--(wait|detach)$/),
+  optionGroup("rollout", "service scale", /^--(dry-run|show-secrets|wait|detach)$/),
   optionGroup("`--root`", "setup", /^--root$/),
+];
+
+/** These commands have notes in their help that the manual repeats elsewhere, so the page links that place instead. */
+const NOTES_ELSEWHERE: Readonly<Record<string, string>> = {
+  "service cp": "[Copy files](../apps/reach-in.md#copy-files)",
+  "service run": "[One-off commands](../apps/one-off-commands.md)",
+  "data restore":
+    "[Get data back](../recover/lost-data.md) to choose a source, and [the cluster's state](../recover/cluster-state.md) if etcd is lost",
+  "data release": "[Let an instance go](../data/host-paths.md#let-an-instance-go)",
+  "task signal": "[Send a signal](../apps/tasks.md#send-a-signal)",
+  "task exec": "the notes on [`service exec`](#mesarch-service-exec)",
+  context: "[Switch between clusters](../start/command-line.md#switch-between-clusters)",
+  master: "[Signals](configuration.md#signals)",
+  agent: "[Signals](configuration.md#signals)",
+};
+
+/** Every option, with a link to a place that can describe it. */
+const describedOptions: readonly { readonly option: Option; readonly place: string }[] = [
+  ...sharedOptions.map((option) => ({ option, place: "[the shared options](#shared-options)" })),
+  ...optionGroups.flatMap(({ name, options }) => options.map((option) => ({ option, place: `[the group ${name}](#shared-options)` }))),
+  ...allCommands.flatMap((command) => visibleOptions(command).map((option) => ({ option, place: link(command, pathOf(command)) }))),
 ];
 
 function optionGroup(name: string, path: string, flags: RegExp): OptionGroup {
@@ -67,57 +92,68 @@ export function optionGroupTable(table: Table): string {
   return table(["group", "option", "meaning"], rows);
 }
 
-export function commandReference(table: Table): string {
-  return topCommands.flatMap((command) => section(command, table)).join("\n\n");
+export function commandReference(): string {
+  return topCommands.flatMap(section).join("\n\n");
 }
 
 /** Returns the paragraphs for a command and its visible subcommands. */
-function section(command: Command, table: Table): string[] {
-  const help = command.createHelp();
-  const children = help.visibleCommands(command);
-  const groups = optionGroups.filter((group) => group.options.every((option) => isAmong(visibleOptions(command), option)));
-  const described = [...sharedOptions, ...groups.flatMap((group) => group.options)];
-  const options = visibleOptions(command).filter((option) => !isAmong(described, option));
-  const byOwner = Map.groupBy(options, (option) => firstCommandWith(option) ?? command);
-  const allHaveVariables = options.length >= MANY_OPTIONS && options.every(({ description }) => VARIABLE.test(description));
-  const rows = [
-    ...help.visibleArguments(command).map((argument) => [`\`${argument.name()}\``, prose(help.argumentDescription(argument))]),
-    ...(byOwner.get(command) ?? []).map((option) => {
-      const text = optionText(command, option);
-      return [`\`${option.flags}\``, allHaveVariables ? text.replace(VARIABLE, "") : text];
-    }),
-  ];
-  const others = [
-    ...[...byOwner].filter(([owner]) => owner !== command).map(([owner, same]) => `${flagList(same)} as in ${link(owner, pathOf(owner))}`),
-    ...(groups.length > 0 ? [`the [group${groups.length > 1 ? "s" : ""}](#shared-options) ${groups.map(({ name }) => name).join(", ")}`] : []),
-  ];
-  const remarks = [
-    ...(allHaveVariables && rows.length > 0 ? ["Each of these options has a [variable](configuration.md#sources)."] : []),
-    ...(others.length > 0 ? [`${rows.length > 0 ? "Further options" : "Options"}: ${others.join("; ")}.`] : []),
-    ...sharedOptionsRemark(command),
-  ];
-  const notes = textAfterHelp(command);
+function section(command: Command): string[] {
+  const children = command.createHelp().visibleCommands(command);
+  const hasIndex = children.length > FEW_SUBCOMMANDS;
   return [
     `${topCommands.includes(command) ? "###" : "####"} ${nameOf(command)}`,
     summary(command),
-    ...(children.length > 0 ? [`Subcommands: ${children.map((child) => link(child, child.name())).join(", ")}.`] : []),
-    ...(rows.length > 0 ? [table(["option", "meaning"], rows)] : []),
-    ...(remarks.length > 0 ? [remarks.join(" ")] : []),
-    ...(notes === "" ? [] : [`\`\`\`text\n${notes}\n\`\`\``]),
-    ...children.flatMap((child) => section(child, table)),
-  ];
+    hasIndex ? `Subcommands: ${children.map((child) => link(child, child.name())).join(", ")}.` : "",
+    ...optionParagraphs(command),
+    notes(command),
+    ...children.flatMap(section),
+  ].filter((paragraph) => paragraph !== "");
 }
 
 function summary(command: Command): string {
   const purpose = prose(command.description()).replace(/^./, (letter) => letter.toUpperCase());
   const usage = command.usage().replace(/^\[options\] ?(?:\[command\] ?)?/, "");
   const aliases = command.aliases().map((alias) => `Short name: \`${alias}\`.`);
-  return [`${purpose}.`, ...(usage === "" ? [] : [`Arguments: \`${usage}\`.`]), ...aliases].join(" ");
+  const isUsual = command.aliases().join() === USUAL_ALIASES[command.name()];
+  const missing = command.name() in USUAL_ALIASES && aliases.length === 0 ? ["It has no short name."] : [];
+  return [`${purpose}.`, ...(usage === "" ? [] : [`Arguments: \`${usage}\`.`]), ...(isUsual ? [] : aliases), ...missing].join(" ");
 }
 
-/** The page describes a repeated option under the first command that has it. A short description is cheaper to repeat than to look up. */
-function firstCommandWith(option: Option): Command | undefined {
-  return option.description.length > SHORT_DESCRIPTION ? allCommands.find((command) => isAmong(visibleOptions(command), option)) : undefined;
+/** Returns the list of a command's arguments and options, and a paragraph about the options that are described elsewhere. */
+function optionParagraphs(command: Command): string[] {
+  const help = command.createHelp();
+  const groups = optionGroups.filter((group) => group.options.every((option) => isAmong(visibleOptions(command), option)));
+  const described = [...sharedOptions, ...groups.flatMap((group) => group.options)];
+  const options = visibleOptions(command).filter((option) => !isAmong(described, option));
+  const allHaveVariables = options.length >= MANY_OPTIONS && options.every(hasVariable);
+  const bySource = Map.groupBy(options, (option) => referenceTo(command, option));
+  const items = [
+    ...help.visibleArguments(command).map((argument) => `- \`${argument.name()}\`: ${prose(help.argumentDescription(argument))}`),
+    ...(bySource.get(undefined) ?? []).map((option) => {
+      const text = optionText(command, option);
+      return `- \`${option.flags}\`: ${(allHaveVariables ? text.replace(VARIABLE, "") : text).replace(/ \(default false\)$/, "")}`;
+    }),
+    ...[...bySource].flatMap(([source, same]) => (source === undefined ? [] : [`- ${flagList(same)}: ${source}`])),
+    ...(groups.length > 0 ? [`- [Option group${groups.length > 1 ? "s" : ""}](#shared-options): ${groups.map(({ name }) => name).join(", ")}`] : []),
+  ];
+  const remarks = [
+    ...(allHaveVariables ? ["Each of these options has a [variable](configuration.md#sources)."] : []),
+    ...sharedOptionsRemark(command),
+  ];
+  return [items.join("\n"), remarks.join(" ")];
+}
+
+/**
+ * Returns where the page describes a repeated option: in its group, or under the first command that has it, preferably with a variable.
+ * A short description is cheaper to repeat than to look up.
+ */
+function referenceTo(command: Command, option: Option): string | undefined {
+  if (option.description.length <= SHORT_DESCRIPTION) return undefined;
+  const key = keyOf(option);
+  const twins = describedOptions.filter((each) => each.option.long === option.long && keyOf(each.option) === key);
+  const first = twins.find((each) => hasVariable(each.option)) ?? twins[0]!;
+  if (first.place === link(command, pathOf(command))) return undefined;
+  return `as in ${first.place}${hasVariable(first.option) === hasVariable(option) ? "" : ", but without a variable"}`;
 }
 
 /** Most commands take the connection options and `--output`, so the page names only the exceptions. */
@@ -132,6 +168,13 @@ function sharedOptionsRemark(command: Command): string[] {
   return [`Shared options: ${names.join(", ") || "none"}.`];
 }
 
+function notes(command: Command): string {
+  const elsewhere = NOTES_ELSEWHERE[pathOf(command)];
+  if (elsewhere !== undefined) return `See ${elsewhere}.`;
+  const text = textAfterHelp(command);
+  return text === "" ? "" : `\`\`\`text\n${text}\n\`\`\``;
+}
+
 function withSubcommands(command: Command): Command[] {
   return [command, ...command.createHelp().visibleCommands(command).flatMap(withSubcommands)];
 }
@@ -141,8 +184,16 @@ function visibleOptions(command: Command): Option[] {
 }
 
 function isAmong(options: readonly Option[], option: Option): boolean {
-  const keyOf = ({ flags, description, defaultValue, argChoices }: Option): string => JSON.stringify([flags, description, defaultValue, argChoices]);
-  return options.some((each) => each.long === option.long && keyOf(each) === keyOf(option));
+  return options.some((each) => each.long === option.long && each.description === option.description && keyOf(each) === keyOf(option));
+}
+
+/** Two options have the same key if they differ at most in whether a variable sets them. */
+function keyOf({ flags, description, defaultValue, argChoices }: Option): string {
+  return JSON.stringify([flags, description.replace(VARIABLE, ""), defaultValue, argChoices]);
+}
+
+function hasVariable({ description }: Option): boolean {
+  return VARIABLE.test(description);
 }
 
 function flagList(options: readonly Option[]): string {

@@ -13,7 +13,10 @@ export function conditionRows(): string[][] {
 }
 
 export function noticeRows(): string[][] {
-  return Object.entries(NOTICES).map(([code, { severity, meaning }]) => [`\`${code}\``, severity, meaning]);
+  return Object.entries(NOTICES).map(([code, { severity, meaning }]) => [
+    severity === "warning" ? `\`${code}\`` : `\`${code}\` (${severity})`,
+    meaning,
+  ]);
 }
 
 function delayText(ms: number | undefined): string {

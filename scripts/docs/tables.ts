@@ -5,8 +5,6 @@
  *     …
  *     <!-- end of table -->
  */
-import { type Rule, rules, type Scope } from "../../src/core/authorization/rules.ts";
-import { KINDS } from "../../src/core/model/access/caller.ts";
 import { agentMetrics, daemonMetrics, type Declaration, frameworkMetrics, ingressMetrics, masterMetrics, taskStates } from "../../src/telemetry/metrics/instruments.ts";
 import { prometheusName } from "../../src/telemetry/metrics/prometheus.ts";
 import { spanKinds } from "../../src/telemetry/traces/spans.ts";
@@ -14,24 +12,27 @@ import { commandOverview, commandReference, optionGroupTable, sharedOptionTable 
 import { COMPOSE_DIFFERENCES } from "./compose-differences.ts";
 import { conditionRows, noticeRows } from "./conditions.ts";
 import { attributeMeanings, spanMeanings } from "./meanings.ts";
+import { permissionHeader, permissionRows } from "./permissions.ts";
+import { serviceFieldRows } from "./service-fields.ts";
 import { reasonRows, stateRows } from "./task-states.ts";
 
-const tables: Readonly<Record<string, () => string>> = {
+const tables: Readonly<Record<string, (page: string) => string>> = {
   commands: () => commandOverview(table),
   "shared options": () => sharedOptionTable(table),
   "option groups": () => optionGroupTable(table),
-  "every command": () => commandReference(table),
+  "every command": commandReference,
   "master metrics": () => metricTable(masterMetrics),
   "framework metrics": () => metricTable(frameworkMetrics),
   "ingress metrics": () => metricTable(ingressMetrics),
   "agent metrics": () => metricTable(agentMetrics),
   "daemon metrics": () => metricTable(daemonMetrics),
+  "service fields": (page) => table(["subject", "a change restarts the instances", "a change restarts no instance"], serviceFieldRows(page)),
   "compose differences": () => table(["key", "here"], COMPOSE_DIFFERENCES.map(({ keys, here }) => [keys, here])),
   conditions: () => table(["code", "kind", "severity", "meaning", "notified after", "exit code 5"], conditionRows()),
-  notices: () => table(["code", "severity", "meaning"], noticeRows()),
+  notices: () => table(["code", "meaning"], noticeRows()),
   "task states": () => table(["state", "meaning", "may still run"], stateRows()),
   "task reasons": () => table(["reason", "with the states", "meaning"], reasonRows()),
-  "who may do what": ruleTable,
+  "who may do what": () => table(permissionHeader, permissionRows()),
   spans: () => table(["span", "kind", "meaning"], Object.entries(spanKinds).map(([name, kind]) => [code(name), kind, spanMeanings[name as keyof typeof spanKinds]])),
   attributes: () => table(["attribute", "meaning"], Object.entries(attributeMeanings).map(([name, meaning]) => [code(name), meaning])),
 };
@@ -43,16 +44,8 @@ export function fill(page: string): string {
   return page.replace(PLACE, (_, start: string, name: string, end: string) => {
     const make = tables[name];
     if (make === undefined) throw new Error(`there is no table "${name}"; there are: ${Object.keys(tables).join(", ")}`);
-    return `${start}\n${make()}\n\n${end}`;
+    return `${start}\n${make(page)}\n\n${end}`;
   });
-}
-
-const scopes: Readonly<Record<Scope, string>> = { any: "yes", own: "own", roles: "listed roles", ownInRoles: "own, in listed roles", allRoles: "with the role `%`", users: "listed users" };
-
-function ruleTable(): string {
-  const cells = (rule: Rule): string[] => KINDS.map((kind) => (rule.may[kind] === undefined ? "-" : scopes[rule.may[kind]]));
-  const rows = Object.values<Rule>(rules).map((rule) => [rule.what, rule.acl === undefined ? "" : code(rule.acl), ...cells(rule)]);
-  return table(["to", "Mesos' ACL", ...KINDS], rows);
 }
 
 function metricTable(declarations: Readonly<Record<string, Declaration>>): string {

@@ -1,7 +1,7 @@
 /** docs/reference/service-fields.md has the fields that the reader of definitions asks for, with the defaults that it gives them. */
 import { isDeepStrictEqual } from "node:util";
 import test from "ava";
-import { fillServiceFields } from "../../scripts/docs/service-fields.ts";
+import { serviceFieldRows } from "../../scripts/docs/service-fields.ts";
 import { DocumentError, documentOf, plainValueOf } from "../../src/frameworks/common/documents/document.ts";
 import { Field, Fields } from "../../src/frameworks/common/documents/field.ts";
 import { parseDocument } from "../../src/frameworks/common/documents/parse.ts";
@@ -114,7 +114,7 @@ const places = Map.groupBy(
 /** The page's fields by their full names, each with the text of its default. The tables of the last section have no defaults. */
 function documentedFields(text: string): Map<string, string | undefined> {
   const sections = text.split(/^(?=##+ )/m).flatMap((section) => {
-    const [, field, stated = "required"] = /^### `(\w+)`\n\n(?:Required|Default: (.*?))\. (?:A change|Some changes) /.exec(section) ?? [];
+    const [, field, stated = "required"] = /^### `(\w+)`\n\n(?:Required|Default: (.*?))\.\n/.exec(section) ?? [];
     const rows = rowsOf(section, "field");
     if (field === undefined) return rows.flatMap(({ names }) => names.map((name) => [nameOf(name), undefined]));
     return [[field, stated], ...rows.flatMap(({ names, cells }) => names.map((name) => [`${field}.${nameOf(name)}`, cells[0]]))];
@@ -147,9 +147,8 @@ function wrongDefaults(text: string): string[] {
 }
 
 test("the reference of fields states which changes restart instances", (t) => {
-  t.true(fillServiceFields(page) === page, "the page is out of date: run node scripts/docs/main.ts");
-  const stale = "### `cpus`\n\nDefault: `1`. A change restarts no instance.\n\n### `spread`\n\nDefault: `true`.\n";
-  t.regex(fillServiceFields(stale), /`1`\. A change restarts the instances\.\n[^]*`true`\. A change restarts no instance\. Marathon lacks/);
+  const headings = "## Some\n\n### `cpus`\n\n### `spread`\n\n### `durability`\n\n## None\n";
+  t.deepEqual(serviceFieldRows(headings), [["Some", "[`cpus`](#cpus), [`durability`](#durability)+ (some changes)", "[`spread`](#spread)+"]]);
 });
 
 test("the reference of fields has every field of a service, and no others", (t) => {
@@ -179,7 +178,7 @@ test("the reference of fields states the defaults that definitions get", (t) => 
 
 test("a wrong default in the reference of fields is noticed", (t) => {
   const section = (name: string, stated: string, rows: string = ""): string =>
-    `### \`${name}\`\n\nDefault: ${stated}. A change restarts the instances.\n\n| field | default | meaning |\n| --- | --- | --- |\n${rows}\n`;
+    `### \`${name}\`\n\nDefault: ${stated}.\n\n| field | default | meaning |\n| --- | --- | --- |\n${rows}\n`;
   const wrong = [
     section("mem", "`256`"),
     section("cpus", "none"),
