@@ -29,4 +29,12 @@ export const roomBugs: readonly TestBug[] = [
     replace: "",
     breaks: ["I86"],
   },
+  {
+    name: "the headroom of a volume is reserved again while another offer has it",
+    file: `${MACHINE}/volumes/reservation-plan.ts`,
+    find: "keptHeadroom > 0 || !awaitsHeadroom",
+    replace: "true",
+    testFile: "test/frameworks/services/machine/volumes/copies/headroom.test.ts",
+    title: "waits for its headroom",
+  },
 ];

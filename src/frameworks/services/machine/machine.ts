@@ -12,6 +12,7 @@ import { noteRenewal } from "./volumes/copies/leases.ts";
 import { followListings } from "./volumes/copies/listings.ts";
 import { followSetHosts } from "./volumes/review-sets.ts";
 import { wakeSet } from "./volumes/copies/sets.ts";
+import { releaseSpareHeadroom } from "./volumes/copies/spare-headroom.ts";
 import { fillOfferedHost } from "./every-host/launches.ts";
 import { receiveAgents, selectHosts } from "./every-host/selection.ts";
 import type { Feature, Loader } from "./feature.ts";
@@ -65,6 +66,9 @@ export interface Output {
 const INSTANCES_PER_TAKE = 100;
 /** If a `take` is later than this, the process was paused or starved. */
 const MAX_LATENESS_MS = 1_000;
+
+/** Each returns whether it has answered the offer. The tracker gets the other offers. */
+const OFFER_HANDLERS = [declineIfSilent, releaseOffered, prepareVolumes, prepareCopies, releaseSpareHeadroom] as const;
 
 type DeadlineHandler = (state: State, id: string) => void;
 
@@ -166,9 +170,7 @@ export class ServicesMachine {
     else if (event.type === "offers")
       state.tracker.handle({
         type: "offers",
-        offers: event.offers.filter(
-          (offer) => !declineIfSilent(state, offer) && !releaseOffered(state, offer) && !prepareVolumes(state, offer) && !prepareCopies(state, offer),
-        ),
+        offers: event.offers.filter((offer) => !OFFER_HANDLERS.some((handle) => handle(state, offer))),
       });
     else if (event.type === "failure") probeAgent(state, event.agentId ?? "");
     else if (event.type === "update" && isProbeAnswer(event.status)) receiveProbeAnswer(state, event.status);

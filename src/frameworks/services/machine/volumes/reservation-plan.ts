@@ -23,6 +23,8 @@ import { diskSpace, headroomOf, offeredFor, offeredVolumes, reservedPorts, reser
 
 /** One offer may have only a part of what is free on its agent. So an instance waits this long for room to grow, and for its old ports. */
 export const RESOURCE_WAIT_MS = 10_000;
+/** Another offer may have a set's headroom for this long. The rest of `RESOURCE_WAIT_MS` leaves one round of offers to reserve it again. */
+export const HEADROOM_WAIT_MS = 3_000;
 
 export interface ReservationPlan {
   /** With the sizes that the volumes have now, and the ports that the index will have. */
@@ -34,13 +36,18 @@ export interface ReservationPlan {
   readonly lacksHeadroom: boolean;
 }
 
-/** Returns undefined if the offer lacks one of the volumes. What does not fit the offer is left out of the plan. */
+/**
+ * Returns undefined if the offer lacks one of the volumes. What does not fit the offer is left out of the plan.
+ *
+ * @param awaitsHeadroom whether to assume that another offer has the headroom, if this one has none of it.
+ */
 export function planReservation(
   stored: VolumeRecord,
   app: App,
   offer: Offer,
   mayChangePorts: boolean,
   heldPorts: readonly number[],
+  awaitsHeadroom: boolean,
 ): ReservationPlan | undefined {
   const volumes = offeredVolumes(stored, offer);
   if (volumes === undefined) return undefined;
@@ -69,7 +76,7 @@ export function planReservation(
   const growths = missingSpace(record, app).flatMap((size, position) =>
     size > 0 && obtain(diskSpace(record, { ...disks[position]!, size })) ? [growVolumeOperation(volumes[position]!, size)] : [],
   );
-  obtain(reservedScalar(record, "disk", headroom - keptHeadroom));
+  if (keptHeadroom > 0 || !awaitsHeadroom) obtain(reservedScalar(record, "disk", headroom - keptHeadroom));
   const spareDisk = (owned.get(kindOf(reservedScalar(record, "disk", 0))) ?? 0) / 1_000;
   return {
     record,

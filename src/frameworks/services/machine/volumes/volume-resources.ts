@@ -1,6 +1,6 @@
 /** The Mesos resources and offer operations of a `VolumeRecord`. */
 import { headroomFor } from "../../../../core/model/volumes/copy-tasks.ts";
-import { SERVICE_ID_LABEL } from "../../../../core/model/labels.ts";
+import { labelOf, SERVICE_ID_LABEL } from "../../../../core/model/labels.ts";
 import {
   createVolumeOperation,
   destroyVolumeOperation,
@@ -95,15 +95,17 @@ export function releaseSurplus(record: VolumeRecord, app: App, offer: Offer, tak
   return surplus.length > 0 ? [unreserveOperation(surplus)] : [];
 }
 
-function isRootSpace({ name, disk }: Resource): boolean {
+export function isRootSpace({ name, disk }: Resource): boolean {
   return name === "disk" && disk?.persistence === undefined && disk?.source === undefined;
 }
 
 /** The resources of the offer that are reserved for this record. */
 export function offeredFor({ token }: VolumeRecord, offer: { readonly resources: readonly Resource[] }): Resource[] {
-  return offer.resources.filter(({ reservations }) =>
-    reservations.at(-1)?.labels?.labels.some(({ key, value }) => key === TOKEN_LABEL && value === token),
-  );
+  return offer.resources.filter((resource) => reservationTokenOf(resource) === token);
+}
+
+export function reservationTokenOf({ reservations }: Resource): string | undefined {
+  return labelOf(reservations.at(-1), TOKEN_LABEL);
 }
 
 /** In the order of the record's disks. Undefined unless the offer has all of them. */

@@ -9,7 +9,7 @@ import type { Instance } from "../instances/instance-state.ts";
 import type { Location } from "../records.ts";
 import { requestOffer } from "../tasks/launches.ts";
 import type { State } from "../state.ts";
-import { planReservation, RESOURCE_WAIT_MS } from "./reservation-plan.ts";
+import { HEADROOM_WAIT_MS, planReservation, RESOURCE_WAIT_MS } from "./reservation-plan.ts";
 import { waitingOn } from "./volume-agents.ts";
 import { saveVolume } from "./volumes.ts";
 
@@ -25,7 +25,9 @@ export function prepareVolumes(state: State, offer: Offer): boolean {
     const volume = service.volumes.get(record.index)!;
     if (volume.role !== offer.allocationInfo?.role) continue;
     const wait = instance.volumeWait!;
-    const plan = planReservation(volume, app, offer, state.now >= (wait.waitsUntil ?? Infinity), state.holds.portsOn(volume.agentId));
+    const waitedMs = wait.waitsUntil === undefined ? 0 : state.now - wait.waitsUntil + RESOURCE_WAIT_MS;
+    const awaitsHeadroom = volume.set !== undefined && waitedMs < HEADROOM_WAIT_MS;
+    const plan = planReservation(volume, app, offer, waitedMs >= RESOURCE_WAIT_MS, state.holds.portsOn(volume.agentId), awaitsHeadroom);
     wait.agent = undefined;
     wait.absentSince = plan === undefined ? (wait.absentSince ?? state.now) : undefined;
     if (plan === undefined) continue;

@@ -7,7 +7,7 @@ import type { VolumeRecord } from "../../records.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
 import { asRetired, mayDestroy } from "../destruction.ts";
 import { portKey } from "../peers.ts";
-import { needsGrowth, planReservation } from "../reservation-plan.ts";
+import { HEADROOM_WAIT_MS, needsGrowth, planReservation } from "../reservation-plan.ts";
 import { offeredFor, offeredVolumes, releaseOperations, reservedPorts, reservedScalar } from "../volume-resources.ts";
 import { constraintProblem, guestProblem } from "./copy-placement.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
@@ -18,7 +18,7 @@ import { dropWaiting } from "./task-slots.ts";
 import { noteRoom } from "./transfers.ts";
 
 /** Operations that the masters reject must not use up every offer of the agent. */
-const RETRY_MS = 2_000;
+export const RETRY_MS = 2_000;
 
 /** Returns false if no copy needs the offer for that. */
 export function prepareCopies(state: State, offer: Offer): boolean {
@@ -55,9 +55,11 @@ function prepare(state: State, service: Service, writer: Writer, copy: CopyRecor
   if (isTarget && writer.set.transfer!.stage !== "reserving") return [];
   const wanted = isTarget ? roomFor(app, writer, copy) : { amounts: COPY_AMOUNTS, ports: undefined };
   const scalars = { cpus: 0, mem: 0, disk: 0, gpus: 0, ...wanted.amounts };
-  const plan = planReservation({ ...volumeOf(writer, copy), ...wanted }, { ...app, ...scalars }, offer, true, state.holds.portsOn(copy.agentId));
-  if (plan === undefined) return [];
   const watch = state.copies.watch(copy.token);
+  const awaitsHeadroom = !isTarget && state.now < (watch.unsettledSince ?? state.now) + HEADROOM_WAIT_MS;
+  const heldPorts = state.holds.portsOn(copy.agentId);
+  const plan = planReservation({ ...volumeOf(writer, copy), ...wanted }, { ...app, ...scalars }, offer, true, heldPorts, awaitsHeadroom);
+  if (plan === undefined) return [];
   const { amounts, ports, disks } = plan.record;
   if (!sameContent([amounts, ports, disks], [copy.amounts, copy.ports, copy.disks])) {
     updateCopy(state, writer, copy.token, { amounts, ports, disks });
