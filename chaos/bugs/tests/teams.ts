@@ -20,4 +20,12 @@ export const teamBugs: readonly TestBug[] = [
     replace: "reservedFor: undefined",
     title: "a transferred project keeps its volumes",
   },
+  {
+    name: "a restore of etcd ignores the volumes that a service got after a transfer",
+    file: "src/frameworks/services/machine/volumes/inventory/unrecorded-volumes.ts",
+    find: "? all : own",
+    replace: "? own : own",
+    testFile: "test/frameworks/services/machine/volumes/inventory/transferred-volumes.test.ts",
+    title: "after a forgotten transfer",
+  },
 ];

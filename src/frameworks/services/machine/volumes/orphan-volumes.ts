@@ -7,7 +7,7 @@ import { ownedOrphans } from "../instances/orphan-traffic.ts";
 import { dropEndedOrphan, saveOrphan } from "../instances/orphans.ts";
 import { predatesRestore } from "../instances/task-ids.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
-import { unrecordedVolumes } from "./inventory/unrecorded-volumes.ts";
+import { unrecordedOfAnyOwner, unrecordedVolumes } from "./inventory/unrecorded-volumes.ts";
 import { recordLoss } from "./losses.ts";
 
 const MAX_WARNINGS = 50;
@@ -54,20 +54,25 @@ export function awaitedOrphans({ orphans }: State, service: Service): Orphan[] {
 }
 
 export function orphanVolumeWarnings(state: State, changes: readonly ServiceChange[], creator: string | undefined): string[] {
-  const affected = changes.filter(({ id, after, owner }) => {
-    if (after === undefined || !isStateful(after)) return false;
+  const warnings = changes.flatMap(({ id, after, owner }) => {
+    if (after === undefined || !isStateful(after)) return [];
     const service = state.services.get(id);
     const principal = owner?.principal ?? creator ?? "";
     const firstNew = service?.volumes.size ?? 0;
-    if (firstNew < after.instances && unrecordedVolumes(state, { serviceId: id, owner: principal, index: firstNew }).length > 0) return true;
-    return [...ownedOrphans(state, id, principal), ...endedOrphans(state, id, principal)].some((orphan) => {
+    const hasFinds = firstNew < after.instances && unrecordedOfAnyOwner(state, id, firstNew).length > 0;
+    const hasOrphans = [...ownedOrphans(state, id, principal), ...endedOrphans(state, id, principal)].some((orphan) => {
       const { index } = orphan.record.launch;
       return index < after.instances && (isNewLoss(state, service, orphan) || service?.lostVolumes.get(index)?.isUnrecorded === true);
     });
+    if (hasOrphans || (hasFinds && unrecordedVolumes(state, { serviceId: id, owner: principal, index: firstNew }).length > 0))
+      return `${id} gets empty volumes, because the restored backup lacks those of its earlier instances; see mesarch service status ${id}`;
+    if (!hasFinds) return [];
+    return (
+      `${id} gets empty volumes, although the restored backup lacks volumes of that id that are reserved for another owner. ` +
+      "If the service was transferred, they have its data; an admin can find them with mesarch volume list"
+    );
   });
-  return affected
-    .slice(0, MAX_WARNINGS)
-    .map(({ id }) => `${id} gets empty volumes, because the restored backup lacks those of its earlier instances; see mesarch service status ${id}`);
+  return warnings.slice(0, MAX_WARNINGS);
 }
 
 export function endedOrphans({ orphans }: State, id: string, principal: string): DescribedOrphan[] {

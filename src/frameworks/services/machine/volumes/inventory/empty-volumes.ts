@@ -20,7 +20,7 @@ import { saveVolume } from "../volumes.ts";
 import { isAboutToAnswer, latestOfOthers } from "./facts.ts";
 import { hostOf } from "./found-sets.ts";
 import type { FoundVolume } from "./inventory-state.ts";
-import { unrecordedVolumes } from "./unrecorded-volumes.ts";
+import { setsOfOtherOwners, unrecordedVolumes } from "./unrecorded-volumes.ts";
 
 /** 50,000 agents have been asked by then. One that never finishes its answer must not keep every service from getting volumes. */
 const MAX_WAIT_MS = 30_000;
@@ -76,15 +76,17 @@ export function lateDataNotices(state: State, service: Service): Notice[] {
 
 /**
  * The volume that the backup has for an index may have been replaced since. This warns of the later plain volumes, also where
- * outdated-volumes.ts holds nothing, or the owner has accepted the index. Later sets are shown as kept.
+ * outdated-volumes.ts holds nothing, or the owner has accepted the index. Later sets are shown as kept, unless they name another owner.
  */
 export function unrecordedVolumeNotices(state: State, service: Service): Notice[] {
   if (state.settings.isRestored !== true) return [];
   const restored = [...service.volumes.values()].filter((volume) => predatesRestore(state, volume.token) && !servesBesideData(state, volume));
-  const found = restored.length === 0 ? [] : unrecordedVolumes(state, restored[0]!).filter(({ lineage }) => lineage === undefined);
+  if (restored.length === 0) return [];
+  const plain = unrecordedVolumes(state, restored[0]!).filter(({ lineage }) => lineage === undefined);
+  const found = [...plain, ...restored.flatMap((volume) => setsOfOtherOwners(state, volume))];
   if (found.length === 0) return [];
   const message =
-    `the restored backup of etcd lacks ${nameVolumes(state, found)}, which may have newer data than an instance uses now. ` +
+    `the restored backup of etcd lacks ${nameVolumes(state, found, service.record.owner.principal)}, which may have newer data than an instance uses now. ` +
     "To use that data, copy it with mesarch data restore directory. Once a volume is no longer needed, remove it with mesarch volume destroy";
   return [{ code: "volume_unrecorded", message, indexes: restored.map(({ index }) => index).sort((a, b) => a - b) }];
 }
@@ -92,15 +94,17 @@ export function unrecordedVolumeNotices(state: State, service: Service): Notice[
 /** Names the earlier data of the volume's index, and the command that uses it. Undefined if none is known. */
 export function describeEarlierData(state: State, volume: VolumeRecord, subject: string = "earlier data of the service is"): string | undefined {
   const kept = keptFinds(state, volume);
-  const found = [...kept.map((each) => ({ volumeId: persistenceId(each, 0), agentId: each.agentId })), ...unrecordedVolumes(state, volume)];
+  const found = [...kept.map((each) => ({ ...each, volumeId: persistenceId(each, 0) })), ...unrecordedVolumes(state, volume)];
   if (found.length === 0) return undefined;
   const version = kept[0] && state.volumes.removals.get(kept[0].serviceId)!.record.version;
   const step = version === undefined ? "copy it with mesarch data restore directory" : `run mesarch data restore kept ${volume.serviceId} ${version}`;
-  return `${subject} in ${nameVolumes(state, found)}. To use that data, ${step}`;
+  return `${subject} in ${nameVolumes(state, found, volume.owner)}. To use that data, ${step}`;
 }
 
-function nameVolumes(state: State, found: readonly Pick<FoundVolume, "volumeId" | "agentId">[]): string {
-  const names = found.slice(0, MAX_NAMED).map(({ volumeId, agentId }) => `${volumeId} on ${hostOf(state, agentId)}`);
+function nameVolumes(state: State, found: readonly Pick<FoundVolume, "volumeId" | "agentId" | "owner">[], reader: string): string {
+  const names = found
+    .slice(0, MAX_NAMED)
+    .map(({ volumeId, agentId, owner }) => `${volumeId} on ${hostOf(state, agentId)}${owner === reader ? "" : " (reserved for another owner)"}`);
   const more = found.length > MAX_NAMED ? ", and others that mesarch volume list shows" : "";
   return `the volume${found.length > 1 ? "s" : ""} ${names.join(", ")}${more}`;
 }

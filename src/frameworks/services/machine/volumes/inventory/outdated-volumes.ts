@@ -8,6 +8,8 @@
  *   a disk has a volume that no record has, and that may be its own     is held
  *   another host has not reported                                       is held
  *   otherwise                                                           serves
+ *
+ * A set is held only for a later one that names another owner, because the inventory does not switch to that.
  */
 import { TaskState } from "../../../../../sdk/index.ts";
 import { reviewInstance } from "../../instances/instances.ts";
@@ -22,7 +24,7 @@ import { persistenceId, tokenOf } from "../volume-resources.ts";
 import { MAX_SILENT } from "./decision.ts";
 import { describeEarlierData, holdIndex, keptFinds } from "./empty-volumes.ts";
 import { hostOf } from "./found-sets.ts";
-import { unrecordedVolumes } from "./unrecorded-volumes.ts";
+import { setsOfOtherOwners, unrecordedVolumes } from "./unrecorded-volumes.ts";
 
 /** Call it before the restore is stored as settled. Nothing has got traffic by then, and no later term repeats an accepted hold. */
 export function holdOutdatedVolumes(state: State): void {
@@ -31,7 +33,10 @@ export function holdOutdatedVolumes(state: State): void {
     if (service.volumes.size === 0 || isRemoving(service) || currentVersion(service).app.refillsVolumes === true) continue;
     const later = laterVolumes(state, service);
     for (const volume of service.volumes.values()) {
-      if (!isPlainInBackup(state, volume) || !mayBeOutdated(state, service, volume, later, silent)) continue;
+      const isDoubtful = isPlainInBackup(state, volume)
+        ? mayBeOutdated(state, service, volume, later, silent)
+        : mayBeReplacedSet(state, service, volume);
+      if (!isDoubtful) continue;
       holdIndex(state, service, volume);
       for (const instance of launchedAt(service, volume.index)) reviewInstance(state, instance);
       state.dirty.add(service);
@@ -62,6 +67,10 @@ function mayBeOutdated(state: State, service: Service, volume: VolumeRecord, lat
   const indexes = unrecordedVolumes(state, volume).map(({ volumeId }) => later.indexByToken.get(tokenOf(volumeId)));
   if (indexes.some((index) => index === undefined || index === volume.index)) return true;
   return silent.some((agentId) => agentId !== volume.agentId);
+}
+
+function mayBeReplacedSet(state: State, service: Service, volume: VolumeRecord): boolean {
+  return predatesRestore(state, volume.token) && setsOfOtherOwners(state, volume).length > 0 && !isInUse(state, service, volume);
 }
 
 /** Explains the hold, and names the places that may have newer data. */
