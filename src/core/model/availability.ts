@@ -84,11 +84,20 @@ export function formatGap({ durationMs, uncertainMs }: Length, format: (ms: numb
   return shortestMs < NEGLIGIBLE * durationMs ? `up to ${format(durationMs)}` : `${format(shortestMs)} to ${format(durationMs)}`;
 }
 
+interface StatusWarning {
+  readonly kind?: string | undefined;
+  readonly message: string;
+  readonly isReadOnly?: boolean | undefined;
+}
+
 /** Whether a status comes from a leader that can write. One whose etcd is only nearly full can, although its warning has the same kind. */
 export function isServing(status: {
   readonly leaderAddress: string;
-  readonly faults?: { readonly warnings: readonly { readonly kind?: string | undefined; readonly isReadOnly?: boolean | undefined }[] } | undefined;
+  readonly faults?: { readonly warnings: readonly StatusWarning[] } | undefined;
 }): boolean {
-  const isBlocked = status.faults?.warnings.some(({ kind, isReadOnly }) => kind === "stalled" || isReadOnly === true);
+  // A leader of release 0.9.0 sends no `isReadOnly`.
+  const isBlocked = status.faults?.warnings.some(
+    ({ kind, message, isReadOnly }) => kind === "stalled" || (kind === "storeFull" && (isReadOnly ?? message.startsWith("read-only"))),
+  );
   return status.leaderAddress !== "" && isBlocked !== true;
 }

@@ -69,6 +69,11 @@ test("a leader serves while etcd is nearly full, but not while it is full", (t) 
   t.false(serves());
 });
 
+test("a leader of 0.9.0 does not serve while it is read-only", (t) => {
+  const serves = (message) => isServing({ leaderAddress: "m1:6050", faults: { warnings: [{ kind: "storeFull", message }] } });
+  t.deepEqual(["no launches: 81 %", "read-only: full"].map(serves), [true, false]);
+});
+
 test("short stalls share a line, so that the failovers stay in view", (t) => {
   const stall = (second, durationMs, drill) => ({ beganAtMs: START + 1_000 * second, durationMs, uncertainMs: 0, drill });
   const listed = [stall(10, 600), stall(20, 7_600), stall(30, 900), stall(40, 700, "d1"), stall(50, 500)];
