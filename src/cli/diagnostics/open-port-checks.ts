@@ -102,7 +102,7 @@ export function checkUpgradedPorts(tasks: readonly TaskView[], view: HostAccessV
     ...finding(
       services,
       "the next apply of these services on the host's network must say which of their unallocated ports are public",
-      "They stay reachable until then. After the upgrade, mesarch service status lists such ports. Add them to listenPorts.",
+      "They stay reachable until then. After the upgrade, mesarch service status lists such ports. Add them to listenPorts, which replaces the instances.",
     ),
   ];
 }
