@@ -1,4 +1,9 @@
-/** A task with a copy instruction, and its report (21.9). */
+/**
+ * A task with a copy instruction, and its report (21.9).
+ *
+ * An instruction of release 0.4.0 lacks the field `grows` (21.11). It counts as having it if a volume has a generated name and exactly
+ * 1 GiB.
+ */
 import type { Input } from "../../core/agent/input.ts";
 import { type AgentTask, latestUpdate } from "../../core/agent/state.ts";
 import { ownershipOf } from "../../core/copies/ownership.ts";

@@ -1,4 +1,11 @@
-/** Bounds the transfers of an agent in one direction, and gives each owner and each of its projects a share of them (21.3). */
+/**
+ * Bounds the transfers of an agent in one direction, and gives each owner and each of its projects a share of them (21.3).
+ *
+ * A deploy token may be limited to any group, and can create groups within it. So each of the three outermost groups around a transfer
+ * leaves one slot of the owner's share free, once that group has a slot. On an idle host, `/shop` gets two complete transfers and six
+ * differences, `/ads/shop` two and five, and `/a/b/c` one and four. When a transfer ends, the owner's projects that are least related to it
+ * have the next turn.
+ */
 import type { FetchRequest } from "../../core/interfaces/copy-transport.ts";
 import type { TransferWait } from "../../core/model/volumes/copy-tasks.ts";
 import { groupsOf } from "../../core/model/images/project-groups.ts";
