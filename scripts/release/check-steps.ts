@@ -25,7 +25,7 @@ export const CHECK_STEPS: readonly Step[] = [
   LINT,
   { name: "packages", command: npm("package", "deb", "npm") },
   { name: "quickstart", command: ["scripts/quickstart"] },
-  { name: "upgrade", command: ["scripts/interop", "roll", ...ALLOWED_SKIPS] },
+  { name: "upgrade", command: ["scripts/interop", "roll", "upgrade", ...ALLOWED_SKIPS] },
   testStep("tests", "--all"),
 ];
 
