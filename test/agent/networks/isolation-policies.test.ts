@@ -113,7 +113,7 @@ test("25.5 the feed is idle without containers, delays a start by 2 s at most, a
       await settle();
     }
   };
-  await failFor(20, new MesarchError("not_found", "no such path"));
+  await failFor(10, new MesarchError("unavailable", "a standby takes over"));
   await feed.waitUntil(() => false);
   t.deepEqual(reported, []);
   await failFor(20, new MesarchError("unavailable", "down"));
