@@ -14,14 +14,11 @@ const judged = check([], OPTIONS)
   .map(({ invariant }) => invariant)
   .filter(isInvariant);
 
-/** Only the simulation records their evidence, and it prints no titles. */
-const ONLY_SIMULATED = ["I78", "I79"];
-
 test("the protocol states each invariant that a checker judges", (t) => {
   t.true(judged.length > 80);
   t.deepEqual(missingFrom(stated, judged), []);
 });
 
 test("reports have a title for exactly the invariants that they judge", (t) => {
-  t.deepEqual(Object.keys(meanings).filter(isInvariant).toSorted(), missingFrom(ONLY_SIMULATED, judged).toSorted());
+  t.deepEqual(Object.keys(meanings).filter(isInvariant).toSorted(), judged.toSorted());
 });

@@ -86,6 +86,8 @@ export const meanings: Readonly<Record<string, string>> = {
   I77: "Autoscaling follows the measured load, within its range",
   I60: "A claim has one set of victims",
   I61: "Claims are met, and holds end",
+  I78: "A service keeps its stable address, and no instance is killed while it is a backend",
+  I79: "With restartPolicy on-failure, an instance that has succeeded is not replaced",
   I85: "A failed disk is listed in time, and until it works",
   I87: "A standby soon replaces an instance that was lost with its host",
   I91: "A clone of an agent is refused and listed, and the original is not",

@@ -26,8 +26,8 @@ export function* fillTasksPage(page: Tasks, tables: Tables, request: ListTasks, 
 }
 
 /**
- * Returns the page of the tables as they are before the first yield (I24). It takes references to all its rows at once, and then
- * yields before each task that it decodes, and perhaps decrypts (4.7).
+ * Returns a page that shows one revision (I24). It first takes references to all its rows, without yielding.
+ * It then yields before each task that it decodes, and perhaps decrypts (4.7).
  */
 export function* presentTasksPage(tables: Tables, request: ListTasks, sight: ViewFilter): Generator<undefined, Tasks> {
   const chosen: [task: TaskSummary, isPast: boolean][] = [];
