@@ -1,5 +1,5 @@
 /**
- * What each fault does to the cluster, and how it is undone. A cluster with all faults undone is whole.
+ * What each fault does to the cluster, and how it is undone. Undoing all faults restores a healthy cluster.
  *
  * - Processes are killed, stopped and frozen, sometimes just after a commit or a write to the journal, before they have reported it to any
  *   peer.

@@ -1,5 +1,5 @@
 /**
- * What a leader does beside leading: compacts the store's history and watches its size (13.3).
+ * The leader compacts the store's history, and monitors its size (13.3).
  *
  * The leader tracks which revision is five minutes old. For the time before it led, it uses the rows of former leaderships, which record
  * the revision at which they queued and the cluster clock when they began. A master queues long before it leads, so this estimate lags by
