@@ -151,7 +151,7 @@ export const storyBugs: readonly StoryBug[] = [
   {
     name: "21.7: an outdated plain volume serves while the host of the newest one is off",
     file: `${INVENTORY}/outdated-volumes.ts`,
-    find: "      holdIndex(state, service, volume);\n",
+    find: "if (isDoubtful) hold(state, service, volume);",
     replace: "",
     breaks: ["I65"],
   },

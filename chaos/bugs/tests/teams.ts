@@ -23,8 +23,8 @@ export const teamBugs: readonly TestBug[] = [
   {
     name: "a restore of etcd ignores the volumes that a service got after a transfer",
     file: "src/frameworks/services/machine/volumes/inventory/unrecorded-volumes.ts",
-    find: "? all : own",
-    replace: "? own : own",
+    find: " || hasVolumesInBackup(state, serviceId)",
+    replace: "",
     testFile: "test/frameworks/services/machine/volumes/inventory/transferred-volumes.test.ts",
     title: "after a forgotten transfer",
   },

@@ -13,6 +13,7 @@ import type { Edit } from "../changes/proposal.ts";
 import { countAfter } from "../changes/scaling.ts";
 import { runsWithWithdrawnValue } from "../secrets/released-secrets.ts";
 import { withKeptVolumes } from "../volumes/kept-volumes.ts";
+import { refuseEmptyStart } from "../volumes/orphan-volumes.ts";
 
 export interface ApplyOptions extends ChangeOptions {
   /** The owner of the services and groups that are new. Existing ones keep theirs. */
@@ -25,7 +26,10 @@ export interface ApplyOptions extends ChangeOptions {
   readonly hasDataDefaults?: boolean | undefined;
   /** Fails with "conflict" if one of the services or groups exists. Default false. */
   readonly createOnly?: boolean | undefined;
-  /** Whether a service that was removed continues with its kept volumes. Without it, all get new ones, as in Marathon. */
+  /**
+   * Whether a service that was removed continues with its kept volumes, and is refused if it would start without its earlier data.
+   * Without it, all get new volumes, as in Marathon.
+   */
   readonly usesKeptVolumes?: ((app: App) => boolean) | undefined;
 }
 
@@ -48,8 +52,12 @@ export function* apply(state: State, { apps, groups, rollbacks, scalings, uncoun
   });
   const namedCountOf = ({ id, instances }: App): number | undefined =>
     uncounted?.has(id) === false && rollbacks?.has(id) !== true ? instances : undefined;
-  const withData = (edit: Edit): Edit =>
-    options.usesKeptVolumes?.(edit.app!) === true ? withKeptVolumes(state, edit, options.owner.principal, options.isAdmin === true) : edit;
+  const withData = (given: Edit): Edit => {
+    if (options.usesKeptVolumes?.(given.app!) !== true) return given;
+    const edit = withKeptVolumes(state, given, options.owner.principal, options.isAdmin === true);
+    if (edit.restores === undefined) refuseEmptyStart(state, edit.app!, options.owner.principal);
+    return edit;
+  };
   const edits = [...(yield* mapInSteps(apps, (app) => withData({ ...editOf(app), namedCount: namedCountOf(app) }))), ...removal.edits];
   const defined = groups.map(({ id, dependencies, omitted = [] }): [string, Group | undefined] => {
     const kept = omitted.includes("dependencies") && options.prune !== true ? state.groups.get(id)?.dependencies : undefined;

@@ -1,5 +1,7 @@
 /** A restore of etcd can lose the record of a volume that an orphan uses, or has used. Its index then gets an empty one, and is held as after a loss. */
-import { isStateful, roleOf } from "../../definitions/app.ts";
+import { MesarchError } from "../../../../sdk/index.ts";
+import { type App, isStateful, roleOf } from "../../definitions/app.ts";
+import { canHaveMounts } from "../../definitions/image-volumes.ts";
 import type { ServiceChange } from "../../views.ts";
 import { reviewInstance } from "../instances/instances.ts";
 import type { DescribedOrphan, Orphan } from "../instances/orphan-state.ts";
@@ -51,6 +53,32 @@ export function awaitedOrphans({ orphans }: State, service: Service): Orphan[] {
   if (!isStateful(currentVersion(service).app)) return [];
   const all = [...(orphans.byService.get(id) ?? []), ...orphans.endedByService.get(id)];
   return all.filter(({ record }) => record.launch === undefined && record.isStopping !== true);
+}
+
+/**
+ * Throws if the service would get its first volumes beside unrecorded ones of another owner, and nothing would hold it (21.14). The caller
+ * can always choose to start empty, so an unrelated tenant that has used the id cannot block the service.
+ */
+export function refuseEmptyStart(state: State, app: App, creator: string): void {
+  const { id } = app;
+  const service = state.services.get(id);
+  if (unrecordedOfAnyOwner(state, id, 0).length === 0 || !getsFirstVolumes(service, app)) return;
+  const owner = service?.record.owner.principal ?? creator;
+  const orphans = [...ownedOrphans(state, id, owner), ...endedOrphans(state, id, owner)];
+  if (orphans.some((orphan) => isNewLoss(state, service, orphan))) return;
+  if (unrecordedVolumes(state, { serviceId: id, owner, index: 0 }).length > 0) return;
+  throw new MesarchError("conflict", `${id} would start empty, but the restored backup lacks volumes of that id that another owner has reserved`, {
+    remedy:
+      "If the service was transferred, or you apply it for its owner, they have its data; an admin can find them with mesarch volume list. " +
+      "To start empty and leave them as they are, add --start-empty.",
+  });
+}
+
+/** The image of a new service may have a `VOLUME`, which gets its persistent volume later. */
+function getsFirstVolumes(service: Service | undefined, app: App): boolean {
+  if (service === undefined || isRemoving(service)) return isStateful(app) || (app.imageVolumes !== false && canHaveMounts(app));
+  const needsVolumes = (each: App): boolean => isStateful(each) && each.instances > 0;
+  return service.volumes.size === 0 && needsVolumes(app) && !needsVolumes(currentVersion(service).app);
 }
 
 export function orphanVolumeWarnings(state: State, changes: readonly ServiceChange[], creator: string | undefined): string[] {

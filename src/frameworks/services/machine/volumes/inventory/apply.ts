@@ -14,6 +14,7 @@ import type { FoundSet } from "./inventory-state.ts";
 import { askAgain } from "./inventory.ts";
 import { requestSeal } from "../copies/kept-sets.ts";
 import { keepUnknownLineages, switchLineage } from "./other-lineages.ts";
+import { holdReplacedSet } from "./outdated-volumes.ts";
 import { keepReplaced, lostSince, promote } from "../copies/promotion.ts";
 import type { SetRecord, Writer } from "../copies/set-records.ts";
 import { forgetCopy, updateCopy, updateSet } from "../copies/set-updates.ts";
@@ -52,7 +53,9 @@ function applyDecision(state: State, service: Service, stored: Writer): void {
   holdIfDataIsUnlisted(state, service, recorded);
   const facts = factsOf(state, recorded);
   const choice = chooseWriter(facts);
-  switch (decide(facts, choice).kind) {
+  const { kind } = decide(facts, choice);
+  if (kind === "confirm" || kind === "adopt") holdReplacedSet(state, service, recorded);
+  switch (kind) {
     case "wait":
       return wait(state, recorded, facts, choice);
     case "switchLineage":

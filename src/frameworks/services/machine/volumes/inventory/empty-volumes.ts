@@ -85,9 +85,13 @@ export function unrecordedVolumeNotices(state: State, service: Service): Notice[
   const plain = unrecordedVolumes(state, restored[0]!).filter(({ lineage }) => lineage === undefined);
   const found = [...plain, ...restored.flatMap((volume) => setsOfOtherOwners(state, volume))];
   if (found.length === 0) return [];
+  const { principal } = service.record.owner;
+  const cleanUp = found.every(({ owner }) => owner === principal)
+    ? "Once a volume is no longer needed, remove it with mesarch volume destroy"
+    : "Ask an admin first, because another owner may have used the id for a service of its own";
   const message =
-    `the restored backup of etcd lacks ${nameVolumes(state, found, service.record.owner.principal)}, which may have newer data than an instance uses now. ` +
-    "To use that data, copy it with mesarch data restore directory. Once a volume is no longer needed, remove it with mesarch volume destroy";
+    `the restored backup of etcd lacks ${nameVolumes(state, found, principal)}, which may have newer data than an instance uses now. ` +
+    `To use that data, copy it with mesarch data restore directory. ${cleanUp}`;
   return [{ code: "volume_unrecorded", message, indexes: restored.map(({ index }) => index).sort((a, b) => a - b) }];
 }
 

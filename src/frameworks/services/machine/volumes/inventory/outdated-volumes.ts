@@ -36,12 +36,21 @@ export function holdOutdatedVolumes(state: State): void {
       const isDoubtful = isPlainInBackup(state, volume)
         ? mayBeOutdated(state, service, volume, later, silent)
         : mayBeReplacedSet(state, service, volume);
-      if (!isDoubtful) continue;
-      holdIndex(state, service, volume);
-      for (const instance of launchedAt(service, volume.index)) reviewInstance(state, instance);
-      state.dirty.add(service);
+      if (isDoubtful) hold(state, service, volume);
     }
   }
+}
+
+/** Call it before the set is verified. A set waits for silent hosts, so they can list a later one after the restore has settled. */
+export function holdReplacedSet(state: State, service: Service, volume: VolumeRecord): void {
+  if (state.orphans.restore === undefined || currentVersion(service).app.refillsVolumes === true) return;
+  if (mayBeReplacedSet(state, service, volume)) hold(state, service, volume);
+}
+
+function hold(state: State, service: Service, volume: VolumeRecord): void {
+  holdIndex(state, service, volume);
+  for (const instance of launchedAt(service, volume.index)) reviewInstance(state, instance);
+  state.dirty.add(service);
 }
 
 /** The volumes that no record has, and on which an instance was launched. */

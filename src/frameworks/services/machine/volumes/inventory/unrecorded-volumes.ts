@@ -8,12 +8,14 @@ import type { FoundVolume } from "./inventory-state.ts";
 
 /**
  * The volumes of `unrecordedOfAnyOwner` that count for this owner. If the backup has volumes of the service, its id can have passed to
- * another owner only by a transfer or a removal, so all count. Otherwise an unrelated tenant may have used the id.
+ * another owner only by a transfer or a removal, so all count. Otherwise an unrelated tenant may have used the id, so only those count
+ * that name this owner, or one from whom the service has got volumes.
  */
 export function unrecordedVolumes(state: State, { serviceId, owner, index }: Pick<VolumeRecord, "serviceId" | "owner" | "index">): FoundVolume[] {
   const all = unrecordedOfAnyOwner(state, serviceId, index);
-  const own = all.filter((found) => found.owner === owner);
-  return own.length < all.length && hasVolumesInBackup(state, serviceId) ? all : own;
+  if (all.every((found) => found.owner === owner) || hasVolumesInBackup(state, serviceId)) return all;
+  const earlierOwners = new Set(state.services.get(serviceId)?.volumes.values().map(labelledOwnerOf));
+  return all.filter((found) => found.owner === owner || earlierOwners.has(found.owner));
 }
 
 /** The listed volumes that may have data of this index, and that no record has. A plain volume does not show its index. */
