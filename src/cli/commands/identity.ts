@@ -15,7 +15,7 @@ export const define: Define = (command, io) => {
     .description("revoke a certificate and all of its renewals, or everything issued to a person or a principal");
   clientCommand(revoke)
     .option("--holder <person>", "revoke all that this person holds, in every team, and list what the person changed last; workloads keep running")
-    .option("--stop-workloads", "with --holder: scale those services to 0, and pause those jobs and kill their runs")
+    .option("--stop-workloads", "with --holder: scale those services to 0, pause those jobs, and kill their runs and the listed one-off commands")
     .option(
       "--principal <name>",
       "revoke all certificates and tokens issued to this principal so far, listed or not; its workloads start no new tasks",

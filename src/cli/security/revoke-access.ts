@@ -6,7 +6,7 @@ import type { Client } from "../client.ts";
 import { frameworkApi } from "../framework-api.ts";
 import { renderDocument } from "../output/render.ts";
 import { call, pathOf } from "../services/requests.ts";
-import { changedLastBy, listWorkloads, ownedBy, workloadNames, type Workloads } from "./workloads.ts";
+import { changedLastBy, listOneOffs, listWorkloads, type OneOffTask, ownedBy, workloadNames, type Workloads } from "./workloads.ts";
 
 export interface RevokeFlags {
   readonly dryRun?: boolean;
@@ -32,7 +32,14 @@ export async function revokePerson(client: Client, person: string, { dryRun = fa
   noteList(client, `${person} has created these tokens for others; they stay valid until mesarch token revoke ID:`, createdNames);
   const stops = stopWorkloads && !dryRun;
   noteList(client, `${person} changed these last${stops ? ", and they are being stopped" : "; they keep running"}:`, workloadNames(changed));
-  const failures = [...changed.errors, ...(stops ? await stop(client, changed) : [])];
+  const failures = [...changed.errors];
+  const oneOffs = await listOneOffs(client, person, changed.services).catch((error: unknown) => {
+    failures.push(`one-off commands: ${toMesarchError(error).message}`);
+    return [];
+  });
+  const taskIds = oneOffs.map(({ taskId }) => taskId);
+  noteList(client, `these one-off commands of ${person} or of those services ${stops ? "are being killed" : "keep running"}:`, taskIds);
+  if (stops) failures.push(...(await stop(client, changed, oneOffs)));
   await report(client, person, message, changed);
   if (failures.length === 0) return;
   const problem = `the workloads of '${printable(person)}' are ${stops ? "not all stopped" : "not all listed"}: ${failures.join("; ")}`;
@@ -50,11 +57,12 @@ export async function revokePrincipal(client: Client, principal: string, { dryRu
 }
 
 /** Services keep their definitions and volumes. Returns the failures. */
-async function stop(client: Client, { services, jobs }: Workloads): Promise<string[]> {
+async function stop(client: Client, { services, jobs }: Workloads, oneOffs: readonly OneOffTask[]): Promise<string[]> {
   const cron = frameworkApi(client, "cron");
   const failures: string[] = [];
   const attempt = (name: string, request: Promise<unknown>): Promise<unknown> =>
     request.catch((error: unknown) => failures.push(`${name}: ${toMesarchError(error).message}`));
+  for (const { taskId, launchId } of oneOffs) await attempt(taskId, client.operator.killTask(launchId));
   for (const { id } of services) await attempt(id, call(client, { method: "PUT", path: `${pathOf("scale", id)}?instances=0&force=true` }));
   for (const { name } of jobs) {
     const path = `/mesarch/v1/jobs/${encodeURIComponent(name)}`;

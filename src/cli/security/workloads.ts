@@ -1,7 +1,10 @@
 /** Lists the services and jobs that a revocation or a transfer concerns. */
 import { type Author, personOf } from "../../core/model/access/holder.ts";
+import { labelOf, STARTED_BY_LABEL } from "../../core/model/labels.ts";
 import type { JobView } from "../../frameworks/cron/machine/views.ts";
+import { ONE_OFF_MARK, parseOneOffTaskId } from "../../frameworks/services/machine/instances/task-ids.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
+import { isTerminal } from "../../sdk/tasks/tasks.ts";
 import { toMesarchError } from "../../util/base/errors.ts";
 import type { Client } from "../client.ts";
 import { frameworkApi } from "../framework-api.ts";
@@ -43,6 +46,27 @@ export function changedLastBy({ services, jobs, errors }: Workloads, person: str
     jobs: jobs.filter(({ owner, appliedBy = owner }) => isPerson(appliedBy)),
     errors,
   };
+}
+
+export interface OneOffTask {
+  readonly taskId: string;
+  readonly launchId: string;
+}
+
+/** Lists the one-off commands that the person has started, or that belong to `services`. The masters know them also while the framework is down. */
+export async function listOneOffs({ operator }: Client, person: string, services: readonly ServiceView[]): Promise<OneOffTask[]> {
+  const framework = await operator.findFramework("services").catch((error: unknown) => {
+    if (toMesarchError(error).code !== "not_found") throw error;
+  });
+  if (framework === undefined) return [];
+  const serviceIds = new Set(services.map(({ id }) => id));
+  const tasks = (await Array.fromAsync(operator.searchTasks({ search: ONE_OFF_MARK }))).flat();
+  return tasks.flatMap(({ record, shownState }) => {
+    const taskId = record?.info?.taskId?.value ?? "";
+    const serviceId = parseOneOffTaskId(taskId);
+    if (record?.frameworkId !== framework.frameworkId || serviceId === undefined || isTerminal(shownState)) return [];
+    return labelOf(record.info, STARTED_BY_LABEL) === person || serviceIds.has(serviceId) ? { taskId, launchId: record.launchId } : [];
+  });
 }
 
 export function ownedBy({ services, jobs, errors }: Workloads, principal: string): Workloads {

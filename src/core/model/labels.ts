@@ -113,5 +113,8 @@ export const INSTANCE_LABEL = "mesarch.instance";
 /** A task label with the version of its service, for the task's telemetry. */
 export const VERSION_LABEL = "mesarch.version";
 
+/** A task label with the person who has started a one-off command. */
+export const STARTED_BY_LABEL = "mesarch.started_by";
+
 /** On a reservation: the id of the service whose volumes it holds. */
 export const SERVICE_ID_LABEL = "mesarch.services.id";

@@ -1,4 +1,5 @@
 /** The endpoints of `mesarch service run`. The command can print the service's secrets, so the caller must be allowed to read them. */
+import { personOf } from "../../../core/model/access/holder.ts";
 import { MesarchError, type User } from "../../../sdk/index.ts";
 import { Field, type Fields } from "../../common/documents/field.ts";
 import { parseDocumentInSteps } from "../../common/documents/parse.ts";
@@ -24,7 +25,7 @@ export const oneOffRoutes: Routes<ApiContext> = {
     if (definition === undefined) throw notFound(id);
     await user.require("change", targetOf(definition));
     await user.require("readSecrets", targetOf(definition));
-    const app = oneOffAppOf(definition.app, command);
+    const app = oneOffAppOf(definition.app, command, personOf(user));
     const variants = flag(request, "volumes") && keepsOwnData(definition.app) ? volumeVariantsOf(definition.app, app) : undefined;
     let { owner } = definition;
     for (const each of variants === undefined ? [app] : [variants.shared, variants.lent, variants.none, variants.absent]) {

@@ -1,5 +1,5 @@
 /** Builds the task of `mesarch service run` from a service's definition. */
-import { labelOf } from "../../../core/model/labels.ts";
+import { labelOf, STARTED_BY_LABEL } from "../../../core/model/labels.ts";
 import { HOLDER_GONE_LABEL } from "../../../core/model/volumes/shared-volumes.ts";
 import { type TaskInfo, taskStateName, type TaskStatus } from "../../../sdk/index.ts";
 import { type App, persistentVolumes, sharedVolumes } from "../definitions/app.ts";
@@ -13,8 +13,10 @@ export interface OneOffCommand extends Pick<App, "cmd" | "args" | "tty"> {
   readonly timeLimitSeconds: number;
 }
 
-export function oneOffAppOf(service: App, command: OneOffCommand): App {
-  return { ...appWithCommand(service, command), tty: command.tty };
+/** `person` is empty on a cluster without authentication. */
+export function oneOffAppOf(service: App, command: OneOffCommand, person: string = ""): App {
+  const labels = { ...service.labels, ...(person !== "" && { [STARTED_BY_LABEL]: person }) };
+  return { ...appWithCommand(service, command), tty: command.tty, labels };
 }
 
 /** Whether `oneOffAppOf` leaves out data that the instances keep. */

@@ -2,6 +2,7 @@
 import test from "ava";
 import { Delegation } from "../../../../src/api/master/delegation.ts";
 import { ITSELF } from "../../../../src/core/model/access/caller.ts";
+import { labelOf, STARTED_BY_LABEL } from "../../../../src/core/model/labels.ts";
 import { handleRequest } from "../../../../src/frameworks/services/assembly/endpoints.ts";
 import { apply } from "../../../../src/frameworks/services/machine/commands/apply.ts";
 import * as commands from "../../../../src/frameworks/services/machine/commands/commands.ts";
@@ -104,6 +105,15 @@ test("6.11: a member's version and one-off command get only that member's rights
   await call(BEN, "POST run/shop/api", { cmd: "serve", timeLimitSeconds: 600 });
   t.is([...cluster.tasks.values()].at(-1).info.command.user, "daemon");
   t.is(launched("/shop/api")[0].command.user, "web");
+});
+
+test("a one-off command names the person who has started it, also if it has the service's volumes", async (t) => {
+  const { cluster, call, deploy } = start();
+  await deploy(ANN, app("shop/web"));
+  await deploy(ANN, app("shop/db", { ...VOLUME, instances: 0 }));
+  for (const id of ["shop/web", "shop/db"]) await call(BEN, `POST run/${id}?volumes=true`, { cmd: "serve", timeLimitSeconds: 600 });
+  const people = Array.from(cluster.tasks.values(), ({ info }) => labelOf(info, STARTED_BY_LABEL));
+  t.deepEqual(people, [undefined, "ben", "ben"]);
 });
 
 test("6.11: after its principal is revoked, each service resumes only when it is applied again", async (t) => {

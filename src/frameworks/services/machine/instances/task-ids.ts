@@ -7,7 +7,7 @@ export function newTaskId(state: State, serviceId: string): string {
   return `${segmentsOf(serviceId).join("_")}.${state.newId()}`;
 }
 
-const ONE_OFF_MARK = "_.run-";
+export const ONE_OFF_MARK = "_.run-";
 
 /** A one-off command can take the place of an instance, so its id is accepted too. */
 export function parseTaskId(given: string): { readonly serviceId: string; readonly uuid: string } {
