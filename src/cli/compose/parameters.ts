@@ -1,5 +1,7 @@
 /** The keys of a service that become options of `docker run`, and those that have no counterpart on a cluster. */
+import { DISCARD_OUTPUT_ANNOTATION } from "../../core/model/containers/docker-annotations.ts";
 import type { Field } from "../../frameworks/common/documents/field.ts";
+import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import type { Draft } from "./draft.ts";
 
 /** Each option has the name of its key, with dashes, unless `OPTION_NAMES` has another. */
@@ -40,7 +42,6 @@ const UNSUPPORTED: Readonly<Record<string, string>> = {
 /** Each key with what happens instead. */
 const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
   annotations: "Use labels.",
-  logging: "The agents keep and rotate the output; see mesarch service logs.",
   stdin_open: "Use mesarch service exec -it for a session.",
 };
 
@@ -61,8 +62,15 @@ export function readParameters(draft: Draft): void {
   for (const [name, field] of keys.entries("ulimits")) report.attempt(() => add("ulimit", field, `${name}=${ulimitOf(draft, field)}`));
   for (const [key, remedy] of Object.entries(UNSUPPORTED)) keys.unsupported(key, remedy);
   for (const [key, explanation] of Object.entries(WITHOUT_EFFECT)) keys.withoutEffect(key, explanation);
+  readLogging(draft);
   // The first two concern only Docker's command line.
   keys.ignore("attach", "develop", "extends");
+}
+
+function readLogging(draft: Draft): void {
+  const driver = draft.keys.read("logging", (field) => fieldAt(field, "driver"));
+  if (driver?.node.kind === "scalar" && driver.node.value === "none") draft.addParameter(driver, "annotation", DISCARD_OUTPUT_ANNOTATION);
+  else draft.keys.withoutEffect("logging", "The agents keep and rotate the output; see mesarch service logs.");
 }
 
 function deviceOf({ project }: Draft, entry: Field): string {

@@ -69,6 +69,8 @@ export interface RunContainer {
   readonly rlimits?: readonly { readonly type: string; readonly soft: number; readonly hard: number }[];
   /** Unless `rlimits` limits its open files, it may have as many as the agent. */
   readonly raisesOpenFileLimit?: boolean;
+  /** Its standard output and standard error go to /dev/null instead of the logs. */
+  readonly discardsOutput?: boolean;
   readonly isReadOnly?: boolean;
   readonly tmpfs?: readonly TmpfsMount[];
   readonly namedVolumes?: readonly NamedVolume[];

@@ -8,7 +8,7 @@ import type { Account } from "../host/account.ts";
 import type { HostTools } from "../host/host-tools.ts";
 import { terminalHolder } from "../io/terminal.ts";
 
-export interface LaunchSpec extends Pick<RunSpec, "command" | "environment" | "terminal" | "attended" | "limits"> {
+export interface LaunchSpec extends Pick<RunSpec, "command" | "environment" | "terminal" | "attended" | "limits" | "container"> {
   /** The memory that all runs together can have. Default: that of the machine. */
   readonly hostMemoryBytes?: number | undefined;
 }
@@ -71,7 +71,8 @@ export function launchScript(spec: LaunchSpec, tools: HostTools): string {
   const exports = [...exported, ...carriers].map((variable) => `export ${quote(assignment(variable))}`);
   const input = terminal !== undefined || spec.attended === true ? `<&${INPUT} ${INPUT}<&-` : "< /dev/null";
   const run = terminal === undefined ? execLine(args) : inTerminal(execLine(args), terminal, environment["SHELL"]);
-  const script = ["{", ...resetState(spec), "} 2> /dev/null", ...exports, `${run} ${input}`];
+  const output = spec.container?.discardsOutput === true ? " > /dev/null 2>&1" : "";
+  const script = ["{", ...resetState(spec), "} 2> /dev/null", ...exports, `${run} ${input}${output}`];
   return `${script.join("\n")}\n`;
 }
 

@@ -9,6 +9,9 @@ export const FILE_ACCESS_ANNOTATION = "mesarch.file_access";
 /** Without a `ulimit` for open files, the container's soft limit is as high as the agent's hard one. */
 export const RAISE_OPEN_FILES_ANNOTATION = "mesarch.raise_open_file_limit";
 
+/** The container's output goes to /dev/null. `log-driver=none` has no such effect, because Mesos writes its logs with any driver. */
+export const DISCARD_OUTPUT_ANNOTATION = "mesarch.discard_output";
+
 /** The ids default to those of the container's user. */
 export interface FileAccess {
   readonly path: string;

@@ -3,6 +3,7 @@ import { printable } from "../../../util/base/printable.ts";
 import { accept, type Checked, refuse } from "../../model/checked.ts";
 import {
   COPY_IMAGE_ANNOTATION,
+  DISCARD_OUTPUT_ANNOTATION,
   FILE_ACCESS_ANNOTATION,
   parseFileAccess,
   RAISE_OPEN_FILES_ANNOTATION,
@@ -62,6 +63,7 @@ const PARAMETERS: ParameterTable = {
   annotation: (text, settings) => {
     const [name, value = ""] = splitAssignment(text);
     if (name === RAISE_OPEN_FILES_ANNOTATION) return settings.set({ raisesOpenFileLimit: true });
+    if (name === DISCARD_OUTPUT_ANNOTATION) return settings.set({ discardsOutput: true });
     if (name === COPY_IMAGE_ANNOTATION) return settings.add("imageCopies", value);
     if (name === NESTED_VOLUMES_ANNOTATION) return settings.add("nestedVolumes", value);
     if (name === FILL_UPDATES_ANNOTATION) {

@@ -1,4 +1,5 @@
 /** Builds the task of `mesarch service run` from a service's definition. */
+import { DISCARD_OUTPUT_ANNOTATION } from "../../../core/model/containers/docker-annotations.ts";
 import { labelOf, STARTED_BY_LABEL } from "../../../core/model/labels.ts";
 import { HOLDER_GONE_LABEL } from "../../../core/model/volumes/shared-volumes.ts";
 import { type TaskInfo, taskStateName, type TaskStatus } from "../../../sdk/index.ts";
@@ -16,7 +17,15 @@ export interface OneOffCommand extends Pick<App, "cmd" | "args" | "tty"> {
 /** `person` is empty on a cluster without authentication. */
 export function oneOffAppOf(service: App, command: OneOffCommand, person: string = ""): App {
   const labels = { ...service.labels, ...(person !== "" && { [STARTED_BY_LABEL]: person }) };
-  return { ...appWithCommand(service, command), tty: command.tty, labels };
+  return { ...withOutput(appWithCommand(service, command)), tty: command.tty, labels };
+}
+
+/** The caller reads the command's output from its log. */
+function withOutput(app: App): App {
+  const { container } = app;
+  if (container?.docker === undefined) return app;
+  const parameters = container.docker.parameters.filter(({ key, value }) => key !== "annotation" || value !== DISCARD_OUTPUT_ANNOTATION);
+  return { ...app, container: { ...container, docker: { ...container.docker, parameters } } };
 }
 
 /** Whether `oneOffAppOf` leaves out data that the instances keep. */

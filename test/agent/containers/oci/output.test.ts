@@ -15,6 +15,16 @@ for (const init of [undefined, "optional"] as const) {
   }
 }
 
+for (const terminal of [undefined, { rows: 24, columns: 80 }]) {
+  test.skipIf(Containers.missing)(`a container that discards its output logs nothing (terminal: ${terminal !== undefined})`, async (t) => {
+    const rig = await ContainerRig.open(t);
+    const command = "echo 1 && echo 2 >&2 && echo 3 > /dev/stdout && echo 4 > /dev/stderr && exit 7";
+    const spec = await rig.start(command, { ...(await rig.image(["sh"])), discardsOutput: true }, { user: "1234", terminal });
+    t.is((await rig.exited(spec)).status, 7);
+    t.deepEqual([await rig.host.output(spec.runId), await rig.host.output(spec.runId, "stderr")], ["", ""]);
+  });
+}
+
 for (const sharesProcesses of [false, true]) {
   test.skipIf(Containers.missing)(
     `a background process that holds the output does not delay the end (host's PIDs: ${sharesProcesses})`,
