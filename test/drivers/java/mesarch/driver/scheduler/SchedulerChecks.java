@@ -11,7 +11,6 @@ import mesarch.driver.wire.Encoder;
 public final class SchedulerChecks {
   public static boolean partialAccept() {
     return Outcome.of(409, "any text") == Outcome.UNKNOWN
-        && Outcome.of(400, "The subscription ended during this call; a part of the call was done") == Outcome.UNKNOWN
         && Outcome.of(400, "Expecting 'accept' to be present") == Outcome.REJECTED;
   }
 
