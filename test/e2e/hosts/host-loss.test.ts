@@ -109,8 +109,10 @@ test.serial.skipIf(Isolation.missing)(
       t.deepEqual(listed, instances, "the host's return changes nothing");
       if (victim !== third) t.deepEqual(subjectsOf(await notification(`Host ${victim.name} is back`)), lost);
     }
+    // If the sender loses power before it has stored a delivery, its successor repeats that one with the same id (27.4).
+    const deliveries = await webhook.received();
     t.deepEqual(
-      (await webhook.received()).map(({ title }) => title),
+      deliveries.filter(({ id }, index) => id !== deliveries[index - 1]?.id).map(({ title }) => title),
       ["Job broken is failing", ...[first, second].flatMap(({ name }) => [`Host ${name} is lost`, `Host ${name} is back`])],
     );
   },
