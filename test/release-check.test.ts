@@ -4,6 +4,7 @@ import test from "ava";
 import { root } from "../scripts/install/tools.ts";
 import { afterStep, CHECK_STEPS, EVERYTHING, stepsFor } from "../scripts/release/check-steps.ts";
 import { fits, formatLastRuns, LAST_RUNS_FILE, oldestFirst, parseLastRuns } from "../scripts/release/last-runs.ts";
+import { summarize } from "../scripts/release/run-steps.ts";
 import { searchSteps, selectSteps } from "../scripts/release/search-steps.ts";
 import { compactionDeadline } from "../scripts/release/soak/compaction.ts";
 import { findGrowth } from "../scripts/release/soak/growth.ts";
@@ -91,4 +92,10 @@ test("no program that needs its libraries is also unpacked without them, which w
 test("each file of the guest's tests has a step", (t) => {
   const files = globSync("test/guest/*.guest.ts", { cwd: root });
   t.deepEqual(commandsOf(only("guest")).sort(), files.map((file) => `scripts/guest ${file}`).sort());
+});
+
+test("the summary names each step's result, and adds up the times", (t) => {
+  const result = (name, hasPassed, minutes) => ({ step: { name, command: ["true"] }, hasPassed, minutes });
+  const summary = summarize([result("lint", true, 1.5), result("tests", false, 40.5)]);
+  t.regex(summary, /passed +lint +1\.5 min\nFAILED +tests +40\.5 min\n1 of 2 steps passed in 42 min$/);
 });

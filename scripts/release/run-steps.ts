@@ -33,6 +33,6 @@ export function summarize(results: readonly Result[]): string {
     ({ step, hasPassed, minutes }) => `${hasPassed ? "passed" : "FAILED"}  ${step.name.padEnd(20)} ${minutes.toFixed(1).padStart(6)} min`,
   );
   const passed = results.filter(({ hasPassed }) => hasPassed).length;
-  const total = Math.sumPrecise(results.map(({ minutes }) => minutes));
+  const total = results.reduce((sum, { minutes }) => sum + minutes, 0);
   return ["", ...lines, `${passed} of ${results.length} steps passed in ${total.toFixed(0)} min`].join("\n");
 }
