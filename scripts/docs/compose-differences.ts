@@ -22,11 +22,12 @@ export const COMPOSE_DIFFERENCES: readonly ComposeDifference[] = [
   },
   {
     keys: "`environment`, mounts",
-    here: "Containers also get variables that begin with `MESOS_` and `MESARCH_`, `COMPOSE_SECRETS_DIGEST` with secrets, and `PWD` with `init`. mesarch has its own mounts below `/mnt/mesos`, `/.mesarch` and `/.mesarch-init`",
+    here: "Containers also get variables that begin with `MESOS_` and `MESARCH_`, `COMPOSE_SECRETS_DIGEST` with secrets, `PWD` with `init`, and `LANG=C.UTF-8` with `tty` unless it is set. mesarch has its own mounts below `/mnt/mesos`, `/.mesarch` and `/.mesarch-init`",
     named: /containers get further variables/,
     seen: [
       / variable (MESOS_\w+|MESARCH_\w+|COMPOSE_SECRETS_DIGEST): \(absent\) => /,
       / processes\/replaced variable PWD: \(absent\) => /,
+      / processes\/emptied variable LANG: \(absent\) => C\.UTF-8$/,
       / mount \/(mnt\/mesos|\.mesarch|\.mesarch-init)\/\S+: \(absent\) => /,
     ],
   },
