@@ -80,7 +80,12 @@ onCluster("service run has the service's secret, names and user, and is only for
 
 onCluster("a leaver's project continues, a reader reads its logs, and another team takes it over with its data", async (t) => {
   const [host] = cluster.hosts;
-  const members = { ann: "framework books --role books", rita: "reader books", sue: "framework sales --role books", sam: "framework sales" };
+  const members = {
+    ann: "framework books --role books",
+    rita: "reader books",
+    sue: "framework sales --role books",
+    sam: "framework sales --role books",
+  };
   for (const [name, grant] of Object.entries(members))
     await host.sh(`mesarch login --identity /root/${name}.pem "$(mesarch token create ${grant} --holder ${name})"`);
   await succeeds(t, as("ann", "echo ledger | mesarch secret set key"));
@@ -111,7 +116,7 @@ onCluster("a leaver's project continues, a reader reads its logs, and another te
   );
   t.is((await succeeds(t, as("sue", "mesarch cron run close --wait >&2 && mesarch cron logs close | tail -n 1"))).out, "mesarch-t-sales");
   await succeeds(t, as("sue", "mesarch service restart books/db"));
-  await succeeds(t, apply("sam", "service", { id: "sales/tool", cpus: 0.1, instances: 0, cmd: "true" }));
+  await succeeds(t, apply("sam", "service", { id: "sales/tool", role: "books", cpus: 0.1, instances: 0, cmd: "true" }));
   const { out: taskId } = await succeeds(t, as("sue", "mesarch service run -d sales/tool -- sleep 600"));
   t.true((await succeeds(t, host.run("mesarch identity revoke --holder sue --stop-workloads"))).err.includes(`are being killed:\n  ${taskId}\n`));
   await eventually("the end of Sue's command", async () => (await host.sh(`mesarch task inspect ${taskId}`)).includes("KILLED"));
