@@ -173,7 +173,7 @@ export function finishHandover(state: State, writer: Writer, task: CopyTask, pro
   else endTransfer(state, writer, "failed", `${transfer.toHost} could not fetch the last snapshot: ${problem.message}`);
 }
 
-function obstacleOf(state: State, writer: Writer, { reason, stage, toAgentId, toHost }: Transfer): string | undefined {
+function obstacleOf(state: State, writer: Writer, { reason, stage, from, toAgentId, toHost }: Transfer): string | undefined {
   const isAway = isWriterAway(state, writer);
   if (reason === "automatic" && !isAway) return `${writer.host} has returned`;
   if (reason !== "automatic" && reason !== "declared" && writer.set.isRolledBack === true) return rollbackOf(writer);
@@ -183,6 +183,9 @@ function obstacleOf(state: State, writer: Writer, { reason, stage, toAgentId, to
   if (toAgentId === undefined || stage === "copying") return undefined;
   const target: CopyRecord | undefined = targetOf(writer);
   if (target === undefined) return `the copy on ${toHost} is gone`;
+  // Its host may have returned to an earlier state since the recovery chose it.
+  const needsNewest = (reason === "automatic" || reason === "declared") && from === undefined;
+  if (needsNewest && target.snapshots.length === 0) return `the copy on ${toHost} has no snapshot`;
   return isCopyAvailable(state, target)
     ? noteUnsupported(state, writer, target)
     : isCopyAway(state, target)
