@@ -16,7 +16,8 @@ const HANDOVER_MS = 5_000;
 const MAX_EXCLUDED_HOSTS = 16;
 
 export function roomRule(state: State, app: App, principal: string): PlacementRule {
-  const applies = (need: Need): boolean => goesFirst(state, need, app, principal);
+  // A need outlasts its deleted service until its next review.
+  const applies = (need: Need): boolean => state.services.get(need.service.record.id) === need.service && goesFirst(state, need, app, principal);
   return {
     obstacle(offer) {
       const needs = [...state.room.byAgent.get(offer.agentId?.value ?? "")].filter(applies);
