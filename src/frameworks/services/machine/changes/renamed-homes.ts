@@ -18,7 +18,9 @@ export function withFormerHomes(state: State, edits: readonly Edit[], request: R
   if (added.size === 0 || options.startsEmpty === true) return edits;
   const owner = request.owner!.principal;
   const remembered = [...state.instances.rememberedHomes.get(owner)];
-  const homes = [...remembered, ...omittedHomes(state, added, request, options)].filter((home) => home.owner === owner && home.isReleased !== true);
+  const omitted = omittedHomes(state, added, request, options).filter((home) => home.owner === owner);
+  // A released home counts while its service exists: the old instance may still be stopping, and the next one may return there.
+  const homes = [...remembered.filter(({ isReleased }) => isReleased !== true), ...omitted];
   const byService = Map.groupBy(homes, ({ serviceId }) => serviceId);
   const latestByPath = new Map(
     homes.sort((a, b) => a.since - b.since).flatMap((home) => home.paths.map(({ path }) => [pathKey(home.serviceId, path), home] as const)),
@@ -57,10 +59,11 @@ function pathKey(serviceId: string, path: string): string {
   return `${parentOf(serviceId)} ${path}`;
 }
 
-function stillInUse(id: string, { serviceId, host }: HomeRecord): MesarchError {
+function stillInUse(id: string, { serviceId, host, isReleased }: HomeRecord): MesarchError {
+  const outcome = isReleased === true ? "" : `: ${id} then continues on ${host}`;
   return new MesarchError("conflict", `${id} mounts a host path whose data ${serviceId} still has on ${host}`, {
     remedy:
-      `If it was renamed, run mesarch service remove ${serviceId}, and apply the file when that has ended: ${id} then continues on ${host}. ` +
+      `If it was renamed, run mesarch service remove ${serviceId}, and apply the file when that has ended${outcome}. ` +
       "To share the directory, name that host in a constraint. To start on any host, add --start-empty.",
   });
 }
