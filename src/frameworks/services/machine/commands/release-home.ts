@@ -1,7 +1,7 @@
 /** `mesarch data release`. It throws `MesarchError` before it changes anything. The caller checks permissions. */
 import { MesarchError } from "../../../../sdk/index.ts";
 import { recordEvent } from "../history/history.ts";
-import { instancesAt, orphansAt, saveHome } from "../instances/home-records.ts";
+import { instancesAt, orphansAt, saveHome, strandedAt } from "../instances/home-records.ts";
 import { forgetInstance, stopInstance } from "../instances/instances.ts";
 import { isOutOfContact } from "../instances/lifecycle.ts";
 import { stopOrphan } from "../instances/orphans.ts";
@@ -22,7 +22,9 @@ export function releaseHome(state: State, id: string, { index, agentId, author }
   if (home === undefined) {
     throw new MesarchError("not_found", `instance ${index} of ${id} has written to no host path`, { remedy: `See mesarch service status ${id}.` });
   }
-  if (home.agentId !== agentId || home.isReleased === true) return;
+  if (home.agentId !== agentId) return;
+  for (const instance of strandedAt(state, home)) forgetInstance(state, instance);
+  if (home.isReleased === true) return;
   if (service.volumes.has(index)) {
     throw new MesarchError("conflict", `instance ${index} of ${id} also has volumes, and runs where they are`, {
       remedy: `Move or recover them with mesarch data move or mesarch data restore, or first run mesarch data wipe ${id} ${index} --keep.`,

@@ -74,6 +74,12 @@ export function instancesAt(state: State, { serviceId, index, agentId }: HomeRec
   return [...state.instances.byAgent.get(agentId)].filter(({ record }) => record.index === index && record.serviceId === serviceId);
 }
 
+/** The instances that a release has yet to stop, and whose host has gone out of contact since. Only another release gives them up. */
+export function strandedAt(state: State, home: HomeRecord): Instance[] {
+  if (home.isReleased !== true) return [];
+  return instancesAt(state, home).filter((instance) => instance.record.stopReason !== undefined && isOutOfContact(instance));
+}
+
 /** Whether an instance of the home's index is there, or one that a restored store lacks. */
 export function isHomeInUse(state: State, home: HomeRecord): boolean {
   return instancesAt(state, home).length > 0 || orphansAt(state, home).length > 0;

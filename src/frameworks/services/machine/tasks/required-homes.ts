@@ -3,7 +3,7 @@ import { type AgentReport, TaskState } from "../../../../sdk/index.ts";
 import { firstObstacle } from "../../../common/placement/rule.ts";
 import { agentRules } from "../../../common/placement/rules.ts";
 import { type App, isStateful } from "../../definitions/app.ts";
-import { instancesAt, orphansAt } from "../instances/home-records.ts";
+import { instancesAt, orphansAt, strandedAt } from "../instances/home-records.ts";
 import { withoutGrouping } from "../placement/home-rules.ts";
 import { siblingsOf } from "../placement/placement.ts";
 import type { HomeRecord } from "../records.ts";
@@ -36,8 +36,15 @@ export function homeOfCommands(state: State, service: Service): HomeRecord | und
 }
 
 function ownHome(state: State, service: Service, index: number, runVersion: string): HomeRecord | undefined {
-  const home = homeOf(service, index, service.versions.get(runVersion)!.app) ?? occupiedHome(state, service, index);
+  const home =
+    homeOf(service, index, service.versions.get(runVersion)!.app) ?? strandedHome(state, service, index) ?? occupiedHome(state, service, index);
   return home !== undefined && (waitsForHome(service) || obstacleAt(state, service, home, runVersion) === undefined) ? home : undefined;
+}
+
+/** A released home keeps its index if the host goes out of contact before the instance has ended, because that may still be running. */
+export function strandedHome(state: State, service: Service, index: number): HomeRecord | undefined {
+  const home = service.homes.get(index);
+  return home !== undefined && strandedAt(state, home).length > 0 && waitsForHome(service) ? home : undefined;
 }
 
 /** A release takes effect when the orphans there have ended, because the next instance could otherwise start beside one. */

@@ -10,7 +10,7 @@ import { isSingle, mayBeDatabase } from "../rules/unset-policy.ts";
 import { capacityOf } from "../rules/rollout.ts";
 import { stopsFirst } from "../volumes/guests/holders.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
-import { type HomeObstacle, obstacleAt, requiredHome } from "../tasks/required-homes.ts";
+import { type HomeObstacle, obstacleAt, requiredHome, strandedHome } from "../tasks/required-homes.ts";
 import { sameContent } from "../../../../util/base/same-content.ts";
 import { isPinnedTo } from "../../../common/constraints.ts";
 
@@ -27,7 +27,9 @@ const OBSTACLES: Readonly<Record<HomeObstacle, string>> = {
 
 export function hostPathViews(state: State, service: Service): HostPathView[] {
   const policy = waitsForHome(service) ? "wait" : "replace";
-  const homes = [...service.homes.keys()].sort((a, b) => a - b).flatMap((index) => homeOf(service, index) ?? []);
+  const homes = [...service.homes.keys()]
+    .sort((a, b) => a - b)
+    .flatMap((index) => homeOf(service, index) ?? strandedHome(state, service, index) ?? []);
   return homes.map((home) => {
     const { index, agentId, host, since, left } = home;
     const leftBehind =
