@@ -95,12 +95,13 @@ export function recordHomes(state: State, service: Service): void {
   const { id, owner, step } = service.record;
   const { app, runVersion } = currentVersion(service);
   if (hostPathsOf(app).writable.length === 0) return;
-  const launches = ownedOrphans(state, id, owner.principal).flatMap(({ record }) => (record.isStopping === true ? [] : [record.launch]));
-  for (const { index, agentId, host } of new Map(launches.map((launch) => [launch.index, launch])).values()) {
+  const orphans = ownedOrphans(state, id, owner.principal).filter(({ record }) => record.isStopping !== true);
+  for (const orphan of new Map(orphans.map((each) => [each.record.launch.index, each])).values()) {
+    const { index, agentId, host } = orphan.record.launch;
     const isTaken = service.instances.values().some(({ record }) => record.index === index && record.launch !== undefined);
-    const [home, hostname] = [service.homes.get(index), state.roster.get(agentId)?.hostname];
+    const [home, hostname] = [service.homes.get(index), state.roster.get(agentId)?.hostname ?? orphan.hostname];
     if (isTaken) continue;
-    // An orphan has only its agent's address, which stands in for the name until the agents are listed.
+    // An orphan's record has only its agent's address, which stands in for the name until that is known.
     if (home?.agentId !== agentId) setHome(state, service, { index, agentId, host: hostname ?? host, app });
     else if (hostname !== undefined && hostname !== home.host) saveHome(state, service, { ...home, host: hostname });
   }

@@ -10,6 +10,8 @@ export interface Orphan {
   /** The latest known results. A status may lack any of them. */
   status: Pick<TaskStatus, "state" | "healthy" | "checkStatus">;
   addresses: readonly string[];
+  /** From its lookup in this term. The list of agents lacks an unreachable one. */
+  hostname?: string | undefined;
   /** Undefined until its agent has repeated its status, which a restored registry lacks. */
   hasImageCheck?: boolean;
   /** Its agent reports that its hold has ended. */
@@ -20,7 +22,7 @@ export interface Orphan {
 export type DescribedOrphan = Orphan & { readonly record: { readonly launch: OrphanLaunch } };
 
 /** With "not_found", the masters have answered that they lack the task. "failed" is any other error, such as a timeout. */
-export type LookupResult = Pick<TaskView, "record" | "agentAddress"> | "not_found" | "failed";
+export type LookupResult = Pick<TaskView, "record" | "agentAddress" | "agentHostname"> | "not_found" | "failed";
 
 export class OrphanState {
   readonly byTaskId = new Map<string, Orphan>();

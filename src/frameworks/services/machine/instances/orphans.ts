@@ -82,8 +82,18 @@ export function describeOrphan(state: State, taskId: string, result: LookupResul
   const orphan = state.orphans.byTaskId.get(taskId);
   if (orphan === undefined) return;
   if (result === "failed" || result === "not_found") retryLookup(state, orphan);
-  else saveLaunch(state, orphan, orphanLaunchOf(result));
+  else describeLive(state, orphan, result);
   noteChange(state, orphan);
+}
+
+function describeLive(state: State, orphan: Orphan, result: Exclude<LookupResult, string>): void {
+  const launch = orphanLaunchOf(result);
+  orphan.hostname = result.agentHostname;
+  saveLaunch(state, orphan, launch);
+  // An instance that was given up before the backup has no record either. It must not take its index back to the directory that it left.
+  const home = state.services.get(orphan.serviceId)?.homes.get(launch.index);
+  const hasLeft = home !== undefined && home.agentId !== launch.agentId && launch.volumeToken === undefined;
+  if (hasLeft && result.record!.kill !== undefined) stopOrphan(state, orphan);
 }
 
 function saveLaunch(state: State, orphan: Orphan, launch: OrphanLaunch): void {

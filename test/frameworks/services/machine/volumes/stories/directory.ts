@@ -68,7 +68,7 @@ export class Directory {
   release(): void {
     const { id, hostPaths: [home] = [] } = this.view ?? {};
     if (home === undefined) return;
-    const agent = this.#world.agentOn(home.host);
+    const agent = this.#world.agentOn(home.agentId);
     if (!agent.isReachable) this.#world.switchOff(agent);
     this.#world.command((state) => {
       releaseHome(state, id, { index: 0, agentId: agent.id });
@@ -81,7 +81,7 @@ export class Directory {
     const { view } = this;
     if (view === undefined) return this.apply();
     const isAdvised = serviceProblems(view, this.#world.now).some(({ commands }) => commands.join().includes("mesarch data release"));
-    if (isAdvised && this.#world.lost.has(this.#world.agentOn(view.hostPaths[0].host))) this.release();
+    if (isAdvised && this.#world.lost.has(this.#world.agentOn(view.hostPaths[0].agentId))) this.release();
   }
 
   /** Call it with a backup of etcd, and its result with the restore. */
