@@ -6,7 +6,7 @@
  */
 import type { Offer } from "../../../../sdk/index.ts";
 import { isWriter } from "./copies/copy-state.ts";
-import { copyVolumes, isLatestWriter } from "./copies/sets.ts";
+import { copyVolumes, isLatestWriter, orphansOn } from "./copies/sets.ts";
 import { endWatch } from "./copies/task-slots.ts";
 import { diskConditionOf } from "../instances/failed-disks.ts";
 import type { Instance } from "../instances/instance-state.ts";
@@ -158,8 +158,10 @@ export function releaseOffered(state: State, offer: Offer): boolean {
   return operations.length > 0;
 }
 
-/** An instance that was wiped or removed uses its volumes until its grace period is over. */
-function isStillInUse(state: State, { agentId, serviceId, index }: VolumeRecord): boolean {
+/** An instance that was wiped or removed uses its volumes until its grace period is over. An orphan may use purged ones for much longer. */
+function isStillInUse(state: State, volume: VolumeRecord): boolean {
+  if (orphansOn(state, volume).length > 0) return true;
+  const { agentId, serviceId, index } = volume;
   const instances = state.instances.byAgent.get(agentId).values();
   return instances.some(({ record }) => record.serviceId === serviceId && record.index === index && record.stopReason !== undefined);
 }
