@@ -31,16 +31,18 @@ export interface WriterLaunch {
 }
 
 /** It changes nothing. The current definition decides, because most of `durability` changes without a restart. */
-export function writerLaunch(state: State, { service, record: { taskId } }: Instance, volume: VolumeRecord): WriterLaunch {
+export function writerLaunch(state: State, { service, record: { taskId, runVersion } }: Instance, volume: VolumeRecord): WriterLaunch {
   const { app } = currentVersion(service);
+  // A rollback restarts no instance of the version that it returns to, so such an instance needs its set already.
+  const needsSet = needsSnapshots(app) || needsSnapshots(service.versions.get(runVersion)!.app);
   const seed = volume.index === 0 ? seedOf(state, service) : undefined;
-  if (volume.isUnused === true || (volume.set === undefined && seed === undefined && !needsSnapshots(app))) return { volume };
+  if (volume.isUnused === true || (volume.set === undefined && seed === undefined && !needsSet)) return { volume };
   const set = volume.set ?? { ...newSet(state, volume), transfer: seed && { ...service.record.seed!.transfer, toHost: volume.host } };
   const { lineage, generation, from } = set;
   const transfer =
     seed && set.transfer ? { ...set.transfer, lost: lostSince(state, seed.snapshot, sourceOf(state, service)?.set) } : closeLoss(state, set.transfer);
   const leaseSeconds = leaseSecondsOf(app);
-  const dissolve = (!needsSnapshots(app) && set.copies.length === 0 && from === undefined && seed === undefined) || undefined;
+  const dissolve = (!needsSet && set.copies.length === 0 && from === undefined && seed === undefined) || undefined;
   const grows = defaultSizedVolumes(app).size > 0;
   return {
     volume: { ...volume, set: { ...set, ...(dissolve && { reached: undefined }), transfer, launch: { taskId, leaseSeconds, dissolves: dissolve } } },
