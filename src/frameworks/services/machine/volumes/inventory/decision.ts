@@ -86,6 +86,8 @@ export interface Facts {
     readonly isChosen: boolean;
     /** The least data with which the owner has agreed to continue. */
     readonly acceptedData: SnapshotId | undefined;
+    /** The volume has had a set, and is plain now. Its files may be newer than every set, or older, so its owner must choose (21.15). */
+    readonly hasLostSet?: boolean;
   };
   /** The listed sets of the recorded lineage. */
   readonly sets: readonly FoundSet[];
@@ -139,7 +141,8 @@ export function chooseWriter({ record, sets, agents }: Facts): WriterChoice {
   const found = latest.find(({ state }) => state.role === "writer") ?? latest.find(({ isHandedOver }) => isHandedOver);
   // A generation has one writer. The record names another set if it was replaced, or if an inventory had found only that set.
   const namesOtherSet = found === undefined ? own !== undefined && latest.includes(own) : found !== own;
-  const writer = generation === record.generation && !namesOtherSet ? "recorded" : found;
+  const mayBeNewest = record.hasLostSet === true && !isInUse(found);
+  const writer = mayBeNewest || (generation === record.generation && !namesOtherSet) ? "recorded" : found;
 
   const silent = agents.filter(({ hasListed, isGone }) => !hasListed && !isGone);
   // No generation begins before the instance of the previous one has ended, so a gone host had no later writes to this data.
@@ -163,8 +166,12 @@ export function isInUse(set: FoundSet | undefined): boolean {
   return set?.state.role === "writer" && set.writer?.isRunning === true;
 }
 
-/** The set with which an acceptance continues. Undefined if the record stays as it is: no listed set has any data, or its agent is in contact but does not answer. */
-export function newestSetOf({ record: { agent }, sets }: Facts, { writer }: WriterChoice): FoundSet | undefined {
+/**
+ * The set with which an acceptance continues. Undefined if the record stays as it is: no listed set has any data, its volume has lost its
+ * set, or its agent is in contact but does not answer.
+ */
+export function newestSetOf({ record: { agent, hasLostSet }, sets }: Facts, { writer }: WriterChoice): FoundSet | undefined {
+  if (writer === "recorded" && hasLostSet === true) return undefined;
   if (writer === "recorded" && !agent.hasListed && !agent.isAway) return undefined;
   const filled = sets.filter((set) => newestDataOf(set) !== undefined);
   return filled.sort((a, b) => compareSnapshots(newestDataOf(b)!, newestDataOf(a)!))[0];

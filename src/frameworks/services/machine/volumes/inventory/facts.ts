@@ -1,5 +1,6 @@
 /** Collects the facts from which decision.ts decides. It changes nothing. */
 import { labelledOwnerOf } from "../volume-resources.ts";
+import { diskConditionOf } from "../../instances/failed-disks.ts";
 import { currentLineage } from "../../instances/task-ids.ts";
 import type { VolumeRecord } from "../../records.ts";
 import type { State } from "../../state.ts";
@@ -15,8 +16,9 @@ export function factsOf(state: State, recorded: Writer): Facts {
   const sets = listedSetsOf(state, recorded);
   const agents = agentsOf(state, recorded, sets);
   const acceptedData = set.acceptance?.givenIn === storeLineage ? set.acceptance.data : undefined;
+  const hasLostSet = lacksItsSet(state, recorded, sets);
   return {
-    record: { token, generation: set.generation, agent: agents[0]!, isChosen: set.chosenIn === storeLineage, acceptedData },
+    record: { token, generation: set.generation, agent: agents[0]!, isChosen: set.chosenIn === storeLineage, acceptedData, hasLostSet },
     sets,
     otherLineage: otherLineageOf(state, recorded),
     agents,
@@ -24,6 +26,14 @@ export function factsOf(state: State, recorded: Writer): Facts {
     areAgentsKnown: state.roster.isListed,
     isLookingUp: isLookingUp(state, serviceId),
   };
+}
+
+/** An agent may be unable to see the sets on a failed disk. */
+function lacksItsSet(state: State, recorded: Writer, sets: readonly FoundSet[]): boolean {
+  const { token, agentId, set } = recorded;
+  const { plainVolumes, gone } = state.copies.inventory;
+  if (set.reached === undefined || !plainVolumes.has(token) || gone.has(agentId)) return false;
+  return diskConditionOf(state, recorded) === undefined && sets.every((each) => each.token !== token);
 }
 
 export function listedSetsOf(state: State, writer: Writer): FoundSet[] {

@@ -43,6 +43,8 @@ export class Inventory {
   readonly waiting = new Set<string>();
   /** By agent id, also for agents that are no longer registered. */
   readonly hosts = new Map<string, string>();
+  /** The tokens of the recorded volumes that were listed without a set. */
+  readonly plainVolumes = new Set<string>();
   /** By lineage and token: the sets that no verified record accounts for. Nothing changes them until they are sorted. */
   readonly #found = new Map<string, Map<string, FoundSet>>();
   /** By the name of a set: its lineages. */
@@ -56,6 +58,7 @@ export class Inventory {
     this.id = id;
     this.listed.clear();
     this.creating.clear();
+    this.plainVolumes.clear();
     this.#found.clear();
   }
 

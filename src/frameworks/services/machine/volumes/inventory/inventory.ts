@@ -172,6 +172,9 @@ function noteVolumes(state: State, agentId: string, listed: readonly ListedVolum
   const isUnrecorded = (token: string): boolean =>
     predatesRestore(state, token) && !recorded.has(token) && !state.copies.writers.has(token) && !state.volumes.releases.has(token);
   const found = listed.filter(({ volumeId }) => isUnrecorded(tokenOf(volumeId))).map((volume) => ({ ...volume, agentId }));
+  for (const { volumeId, lineage } of listed) {
+    if (lineage === undefined && recorded.has(tokenOf(volumeId))) state.copies.inventory.plainVolumes.add(tokenOf(volumeId));
+  }
   const previous = state.copies.inventory.replaceVolumes(agentId, found);
   for (const volume of [...previous, ...found]) wakeSet(state, volume);
 }
