@@ -107,11 +107,12 @@ export class User {
     const world = this.#world;
     const version = world.service() && pick(world.machine.queries.versions("/web"), choice);
     if (version === undefined) return;
-    if (world.areCopiesOff && world.machine.queries.definition("/web", version)!.app.durability?.copies === 1) {
-      for (const id of idsOf(world.recorded)) world.requested.delete(id);
-      world.areCopiesOff = false;
-    }
+    const asksForCopy = world.machine.queries.definition("/web", version)!.app.durability?.copies === 1;
     world.command((state) => commands.rollback(state, "/web", version, { force: true }));
+    // A refusal or a crash of the framework can leave the copies off.
+    if (!world.areCopiesOff || !asksForCopy || !world.wantsCopy) return;
+    for (const id of idsOf(world.recorded)) world.requested.delete(id);
+    world.areCopiesOff = false;
   }
 
   /** The framework answers no request until it knows the state of its tasks. A refusal is a right answer. */
