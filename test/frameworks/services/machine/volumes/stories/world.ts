@@ -60,6 +60,9 @@ interface IndexFacts {
   returnsTo?: ScriptedSet | undefined;
   /** The volume that has replaced that one, if the backup lacks it. While it exists, the index gets no traffic until the user chooses (21.7). */
   newer?: ScriptedSet | undefined;
+  /** The instance that has outlived the wipe of the backup's volume, and whether the index has got traffic because of it (21.7). */
+  survivor?: SimulatedTask | undefined;
+  servesAfterSurvivor?: boolean;
   /** The plain volumes that a notice had named when the user accepted the index's data without them (21.7). */
   leftBehind?: Volume[];
   /** An instance has started on other data while the index was held. It must get no traffic until the user chooses (I65). */
@@ -153,6 +156,8 @@ export class World extends GuestCluster {
       facts.returnsTo = isPlain(facts.lineage ?? "") ? this.sets.get(`${record?.token}-0`) : undefined;
       const isOutdated = record !== undefined && record.set === undefined && facts.volume !== this.sets.get(`${record.token}-0`);
       facts.newer = isOutdated && !this.#hasRecord(facts.volume) ? facts.volume : undefined;
+      facts.survivor = this.#instanceOn(this.sets.get(`${record?.token}-0`));
+      facts.servesAfterSurvivor = false;
       const own = this.volumes.filter(({ set }) => set.state?.name?.startsWith(`/web ${index}`));
       Object.assign(facts, { forgotten: record === undefined ? own.filter((volume) => !isRecorded(volume)) : [], servesEmpty: false });
     }
@@ -162,6 +167,10 @@ export class World extends GuestCluster {
   #hasRecord(set: ScriptedSet | undefined): boolean {
     const kept = this.machine.command(this.now, ({ volumes }) => [...volumes.removals.values().flatMap((removal) => removal.volumes.values())]);
     return [...this.#records.values(), ...kept].some(({ token }) => this.sets.get(`${token}-0`) === set);
+  }
+
+  #instanceOn(set: ScriptedSet | undefined): SimulatedTask | undefined {
+    return this.liveTasks("/web").find((task) => this.#started.has(task) && this.setOf(task) === set);
   }
 
   /** The result returns the host to this moment. It keeps running if `withMemory` is set, and its tasks are still the same. */
@@ -394,9 +403,7 @@ export class World extends GuestCluster {
     if ((facts.forgotten.length === 0 && facts.awaitsChoice !== true) || !this.machine.isReconciled || !this.#records.has(index)) return;
     if (!this.instances().some((instance) => instance.index === index && instance.isReady)) return;
     if (facts.awaitsChoice === true) throw new Violation("I65", "an instance gets traffic on other data without a request");
-    const isFound = ({ id, agent }: Volume): boolean =>
-      agent.isReachable && this.now >= (this.#returnedAt.get(agent) ?? 0) + 2 * SECOND && this.#volumes.some((each) => each.id === id);
-    if (facts.forgotten.some(isFound)) {
+    if (facts.forgotten.some((volume) => this.#isFound(volume))) {
       if (facts.servesEmpty !== true) throw new Violation("I65", "an empty volume gets traffic, although a host in contact has the data");
       const isShown = this.service().notices!.some(({ code, indexes }) => code === "volume_found" && indexes.includes(index));
       if (!isShown) throw new Violation("I65", "an empty volume serves, and nothing names the data that was found");
@@ -405,12 +412,32 @@ export class World extends GuestCluster {
     facts.servesEmpty = true;
   }
 
+  /** Whether the volume's host has had time to list it. */
+  #isFound({ id, agent }: Volume): boolean {
+    return agent.isReachable && this.now >= (this.#returnedAt.get(agent) ?? 0) + 2 * SECOND && this.#volumes.some((each) => each.id === id);
+  }
+
   #checkOutdated(facts: IndexFacts, index: number): void {
     if (facts.newer === undefined || !this.machine.isReconciled || !this.#records.has(index)) return;
-    if (!this.volumes.some(({ id, set }) => set === facts.newer && !this.requested.has(id))) return;
+    const newer = this.volumes.find(({ id, set }) => set === facts.newer && !this.requested.has(id));
+    // The inventory returns to the newer volume if the backup's one has got snapshots since.
+    if (newer === undefined || newer.id === `${this.#records.get(index).token}-0`) return;
     const instances = this.instances().filter((instance) => instance.index === index);
-    if (instances.some(({ isReady }) => isReady)) throw new Violation("I65", "an outdated plain volume gets traffic, although a host has the newest");
+    if (instances.some(({ isReady }) => isReady)) this.#requireSurvivor(facts, newer);
     if (this.service().notices!.some(({ message }) => message.includes("may have been replaced"))) this.marks.set("a held outdated plain volume", 1);
+  }
+
+  /** An instance that has outlived a wipe makes its volume look current, unless its successor is reported. A notice must name the newer one (21.7). */
+  #requireSurvivor(facts: IndexFacts, newer: Volume): void {
+    if (facts.servesAfterSurvivor !== true) {
+      const hasSuccessor = newer.agent.isReachable && this.#instanceOn(newer.set) !== undefined;
+      if (hasSuccessor || !this.liveTasks("/web").includes(facts.survivor!))
+        throw new Violation("I65", "an outdated plain volume gets traffic, although a host has the newest");
+      facts.servesAfterSurvivor = true;
+      this.mark("exemption from I65: an instance has outlived a wipe, and its successor is not reported");
+    }
+    const isNamed = this.service().notices!.some(({ code, message }) => code === "volume_unrecorded" && message.includes(` ${newer.id} `));
+    if (this.#isFound(newer) && !isNamed) throw new Violation("I65", "an outdated plain volume serves, and nothing names the newest");
   }
 
   /** Whether restored machines and a restore of etcd have left no trace that the index had turned to its lineage (21.15). */
