@@ -14,7 +14,7 @@ import type { FoundSet } from "./inventory-state.ts";
 import { askAgain } from "./inventory.ts";
 import { requestSeal } from "../copies/kept-sets.ts";
 import { keepUnknownLineages, switchLineage } from "./other-lineages.ts";
-import { holdReplacedSet } from "./outdated-volumes.ts";
+import { holdAfterLateList, holdReplacedSet } from "./outdated-volumes.ts";
 import { keepReplaced, lostSince, promote } from "../copies/promotion.ts";
 import type { SetRecord, Writer } from "../copies/set-records.ts";
 import { forgetCopy, updateCopy, updateSet } from "../copies/set-updates.ts";
@@ -41,6 +41,7 @@ export function applyInventory(state: State, service: Service, volume: VolumeRec
   if (isWriter(volume) && volume.set.isUnlisted === true && !state.copies.inventory.awaits(volume.agentId, volume.serviceId)) {
     const lineage = laterLineageOf(factsOf(state, volume));
     if (lineage !== undefined) return switchLineage(state, service, volume, lineage);
+    holdAfterLateList(state, service, volume);
     return sortSets(state, service, updateSet(state, volume, { isUnlisted: undefined }));
   }
   if (isWriter(volume)) sortSets(state, service, volume);
@@ -54,7 +55,7 @@ function applyDecision(state: State, service: Service, stored: Writer): void {
   const facts = factsOf(state, recorded);
   const choice = chooseWriter(facts);
   const { kind } = decide(facts, choice);
-  if (kind === "confirm" || kind === "adopt") holdReplacedSet(state, service, recorded);
+  if (kind === "confirm" || kind === "adopt") holdReplacedSet(state, service, recorded, facts);
   switch (kind) {
     case "wait":
       return wait(state, recorded, facts, choice);

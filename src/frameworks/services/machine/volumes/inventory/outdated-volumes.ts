@@ -9,7 +9,7 @@
  *   another host has not reported                                       is held
  *   otherwise                                                           serves
  *
- * A set is held only for a later one that names another owner, because the inventory does not switch to that.
+ * A set is held only for a volume to which the inventory does not switch: a plain one, or a set that names another owner.
  */
 import { TaskState } from "../../../../../sdk/index.ts";
 import { reviewInstance } from "../../instances/instances.ts";
@@ -21,9 +21,10 @@ import { currentVersion, isRemoving, type Service, type State } from "../../stat
 import { isAgentAway, launchedAt, orphansOn } from "../copies/sets.ts";
 import { endedOrphans } from "../orphan-volumes.ts";
 import { persistenceId, tokenOf } from "../volume-resources.ts";
-import { MAX_SILENT } from "./decision.ts";
+import { type Facts, isInUse as isWritten, MAX_SILENT } from "./decision.ts";
 import { describeEarlierData, holdIndex, keptFinds } from "./empty-volumes.ts";
 import { hostOf } from "./found-sets.ts";
+import type { FoundVolume } from "./inventory-state.ts";
 import { setsOfOtherOwners, unrecordedVolumes } from "./unrecorded-volumes.ts";
 
 /** Call it before the restore is stored as settled. Nothing has got traffic by then, and no later term repeats an accepted hold. */
@@ -41,10 +42,22 @@ export function holdOutdatedVolumes(state: State): void {
   }
 }
 
-/** Call it before the set is verified. A set waits for silent hosts, so they can list a later one after the restore has settled. */
-export function holdReplacedSet(state: State, service: Service, volume: VolumeRecord): void {
-  if (state.orphans.restore === undefined || currentVersion(service).app.refillsVolumes === true) return;
-  if (mayBeReplacedSet(state, service, volume)) hold(state, service, volume);
+/** Call it before the set is verified. A set waits for silent hosts, so they can list a later volume after the restore has settled. */
+export function holdReplacedSet(state: State, service: Service, volume: VolumeRecord, facts: Facts): void {
+  if (!canHoldSet(state, service)) return;
+  // The index may have moved, so an instance on any set of its lineage indicates that this data is current.
+  const isCurrent = facts.record.isChosen || facts.sets.some(isWritten);
+  if (mayBeReplacedSet(state, service, volume) || (!isCurrent && mayHavePlainSuccessor(state, service, volume))) hold(state, service, volume);
+}
+
+/** A set does not wait for its own host. Call it when that host has answered, because it may have the later volume too. */
+export function holdAfterLateList(state: State, service: Service, volume: VolumeRecord): void {
+  if (!canHoldSet(state, service) || isInUse(state, service, volume)) return;
+  if (mayHavePlainSuccessor(state, service, volume, volume.agentId)) hold(state, service, volume);
+}
+
+function canHoldSet(state: State, service: Service): boolean {
+  return state.orphans.restore !== undefined && currentVersion(service).app.refillsVolumes !== true;
 }
 
 function hold(state: State, service: Service, volume: VolumeRecord): void {
@@ -73,13 +86,24 @@ function mayBeOutdated(state: State, service: Service, volume: VolumeRecord, lat
   if (later.served.has(volume.index)) return true;
   if (isInUse(state, service, volume)) return false;
   if (keptFinds(state, volume).length > 0) return true;
-  const indexes = unrecordedVolumes(state, volume).map(({ volumeId }) => later.indexByToken.get(tokenOf(volumeId)));
-  if (indexes.some((index) => index === undefined || index === volume.index)) return true;
+  if (unrecordedVolumes(state, volume).some((found) => mayBeOfIndex(found, volume.index, later))) return true;
   return silent.some((agentId) => agentId !== volume.agentId);
 }
 
 function mayBeReplacedSet(state: State, service: Service, volume: VolumeRecord): boolean {
   return predatesRestore(state, volume.token) && setsOfOtherOwners(state, volume).length > 0 && !isInUse(state, service, volume);
+}
+
+/** @param agentId limits the check to the volumes on that agent. */
+function mayHavePlainSuccessor(state: State, service: Service, volume: VolumeRecord, agentId?: string): boolean {
+  const plain = unrecordedVolumes(state, volume).filter((found) => found.lineage === undefined && found.agentId === (agentId ?? found.agentId));
+  if (plain.length === 0) return false;
+  const later = laterVolumes(state, service);
+  return plain.some((found) => mayBeOfIndex(found, volume.index, later));
+}
+
+function mayBeOfIndex({ volumeId }: FoundVolume, index: number, { indexByToken }: LaterVolumes): boolean {
+  return (indexByToken.get(tokenOf(volumeId)) ?? index) === index;
 }
 
 /** Explains the hold, and names the places that may have newer data. */
