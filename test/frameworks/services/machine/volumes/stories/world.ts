@@ -386,7 +386,9 @@ export class World extends GuestCluster {
   /** Without a request, an instance may start on other data only without traffic, while a notice names the plain volume with the newest. */
   #requireHold(facts: IndexFacts, previous: ScriptedSet | undefined): void {
     const isHeld = this.#plainVolumesHeldFor(this.service()?.notices ?? []).some(({ set }) => set === previous);
-    if (!isHeld) throw new Violation("I65", "an instance starts on other data without a request");
+    // A set that a restore of its machine has erased looks like a plain volume, but does not have the newest data.
+    const isEmptied = !isPlain(facts.lineage!) && previous?.writes === 0;
+    if (!isHeld || isEmptied) throw new Violation("I65", "an instance starts on other data without a request");
     facts.awaitsChoice = true;
     this.mark("a held start on other data, while a notice names the plain volume with the newest");
   }
