@@ -156,6 +156,8 @@ function verify(state: State, service: Service, recorded: Writer, found: FoundSe
     fetchedSerial: undefined,
     copies: copies.flatMap((copy) => (copy.token === found?.token ? [] : [{ ...copy, isUnlisted: true }])),
     ...(found && { ...reportedBy(found), generation: found.state.generation, from: undefined, transfer: undefined }),
+    // The set may have been sealed after it had returned to an earlier state, so the copies keep their newest snapshots (21.15).
+    ...(found?.state.role === "sealed" && { rolledBackIn: Math.max(found.state.generation, recorded.set.rolledBackIn ?? 0) }),
     ...changes,
   };
   let writer =

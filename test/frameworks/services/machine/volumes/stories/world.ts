@@ -101,6 +101,8 @@ export class World extends GuestCluster {
   readonly #erased = { fromDisk: new Set<string>(), fromEtcd: new Set<string>() };
   /** The lineages that a conversion to or from a plain volume has ended, with the one that continues the data of each. */
   readonly #successors = new Map<string, string>();
+  /** The replaced snapshots of writers whose copies the user has switched off. They go with the set (I72). */
+  readonly #givenUp = new Set<number>();
   #volumes: Volume[] = [];
   #totals: unknown[] = [];
   /** What the last check found, and no user has given up. */
@@ -316,6 +318,10 @@ export class World extends GuestCluster {
   override onLaunch(task: SimulatedTask): void {
     super.onLaunch(task);
     if (!this.isInstance(task) || task.env["MARATHON_APP_ID"] !== "/web") return;
+    if (this.areCopiesOff && instructionIn(task)?.dissolve === true) {
+      const { state, snapshots } = this.setOf(task);
+      for (const [id, data] of snapshots) if (state?.replaced?.includes(id) === true) this.#givenUp.add(data);
+    }
     const facts = this.indexes[indexOf(task)]!;
     if (facts.mayChangeLineage || lineageOf(task) === facts.lineage) facts.requestedLaunches.push(task);
   }
@@ -531,7 +537,11 @@ export class World extends GuestCluster {
     }
     const given = [...this.requested].flatMap((id) => (this.sets.has(id) ? [{ id, set: this.sets.get(id)! }] : []));
     const all = [...this.volumes, ...given];
-    if (!this.#promised.data.every((data) => this.has(all, data))) throw new Violation("I72", "the last snapshot with some writes is deleted");
+    for (const data of this.#promised.data.filter((each) => !this.has(all, each))) {
+      const isGivenUp = this.#givenUp.values().some((replaced) => this.tree.contains(replaced, data));
+      if (!isGivenUp) throw new Violation("I72", "the last snapshot with some writes is deleted");
+      this.mark("replaced data that goes when the copies are switched off");
+    }
     const hours = new Set(all.flatMap(({ set }) => hoursOf(set)));
     const isDue = (hour: string): boolean => Number(hour.split(" ")[1]) > Math.floor(this.now / HOUR) - HOURLY;
     if (!this.#promised.hours.filter(isDue).every((hour) => hours.has(hour))) throw new Violation("I82", "the only snapshot of an hour is lost");
