@@ -171,12 +171,23 @@ function noteVolumes(state: State, agentId: string, listed: readonly ListedVolum
   const recorded = new Set(Array.from(state.volumes.byAgent.get(agentId), ({ token }) => token));
   const isUnrecorded = (token: string): boolean =>
     predatesRestore(state, token) && !recorded.has(token) && !state.copies.writers.has(token) && !state.volumes.releases.has(token);
-  const found = listed.filter(({ volumeId }) => isUnrecorded(tokenOf(volumeId))).map((volume) => ({ ...volume, agentId }));
+  const found = listed
+    .filter((volume) => isUnrecorded(tokenOf(volume.volumeId)) || isFormerCopy(state, volume))
+    .map((volume) => ({ ...volume, agentId }));
   for (const { volumeId, lineage } of listed) {
     if (lineage === undefined && recorded.has(tokenOf(volumeId))) state.copies.inventory.plainVolumes.add(tokenOf(volumeId));
   }
   const previous = state.copies.inventory.replaceVolumes(agentId, found);
   for (const volume of [...previous, ...found]) wakeSet(state, volume);
+}
+
+/** A copy of the backup that has lost its set may have become the writer, and then a plain volume. The inventory forgets such a copy. */
+function isFormerCopy(state: State, { volumeId, lineage }: ListedVolume): boolean {
+  const token = tokenOf(volumeId);
+  const writer = state.copies.writers.get(token);
+  const copy = writer && copyOf(writer, token);
+  if (lineage !== undefined || copy === undefined || copy.snapshots.length === 0) return false;
+  return !isVerified(state, writer!) || copy.isUnlisted === true;
 }
 
 function noteSet(state: State, found: FoundSet): void {

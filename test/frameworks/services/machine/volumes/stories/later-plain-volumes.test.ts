@@ -87,3 +87,15 @@ test("I65, 21.7 a set is held if its own host answers late, and has the plain vo
   ];
   t.deepEqual(holdAfter(steps), [undefined, true]);
 });
+
+test("I69, 21.7 a set is held if its recorded copy has become the plain volume with the newest data", (t) => {
+  const steps: Step[] = [
+    ["back up etcd", 0, 0],
+    ["switch off the writer", 0, 1],
+    ["recover", 0, 1],
+    ["switch copies off", 0, 12],
+    ["restore etcd", 0, 0],
+    ["crash the instance", 0, 45],
+  ];
+  t.deepEqual(holdAfter(steps), [undefined, true]);
+});

@@ -366,6 +366,9 @@ export class World extends GuestCluster {
     if (isStated) this.#statedAfter.delete(lineage);
     if (!this.tree.contains(data, latest) && this.has(facts.leftBehind ?? [], latest)) {
       this.mark("a start on older data, accepted after a notice had named the plain volume with the newest");
+    } else if (!this.tree.contains(data, latest) && this.has(this.#plainVolumesHeldFor(this.service()?.notices ?? []), latest)) {
+      facts.awaitsChoice = true;
+      this.mark("a held start on older data, while a notice names the plain volume with the newest");
     } else if (!this.tree.contains(data, latest)) {
       const wasPurged = [...this.requested].some((id) => dataOf(this.sets.get(id)).some((each) => this.tree.contains(each, latest)));
       if (!isStated && !wasPurged) throw new Violation("I69", "an instance starts on old data, and no loss was stated");
