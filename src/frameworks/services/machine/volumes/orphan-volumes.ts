@@ -9,6 +9,7 @@ import { ownedOrphans } from "../instances/orphan-traffic.ts";
 import { dropEndedOrphan, saveOrphan } from "../instances/orphans.ts";
 import { predatesRestore } from "../instances/task-ids.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
+import { indexOfSet } from "./copies/sets.ts";
 import { unrecordedOfAnyOwner, unrecordedVolumes } from "./inventory/unrecorded-volumes.ts";
 import { recordLoss } from "./losses.ts";
 
@@ -62,15 +63,21 @@ export function awaitedOrphans({ orphans }: State, service: Service): Orphan[] {
 export function refuseEmptyStart(state: State, app: App, creator: string): void {
   const { id } = app;
   const service = state.services.get(id);
-  if (unrecordedOfAnyOwner(state, id, 0).length === 0 || !getsFirstVolumes(service, app)) return;
   const owner = service?.record.owner.principal ?? creator;
-  const orphans = [...ownedOrphans(state, id, owner), ...endedOrphans(state, id, owner)];
-  if (orphans.some((orphan) => isNewLoss(state, service, orphan))) return;
-  if (unrecordedVolumes(state, { serviceId: id, owner, index: 0 }).length > 0) return;
+  const foreign = state.copies.inventory.volumesOf(id).filter((found) => found.owner !== owner);
+  if (foreign.length === 0 || !getsFirstVolumes(service, app)) return;
+  const orphans = [...ownedOrphans(state, id, owner), ...endedOrphans(state, id, owner)].filter((orphan) => isNewLoss(state, service, orphan));
+  const startsUnheld = (index: number): boolean =>
+    index < Math.max(app.instances, 1) &&
+    orphans.every(({ record }) => record.launch.index !== index) &&
+    unrecordedOfAnyOwner(state, id, index).length > 0 &&
+    unrecordedVolumes(state, { serviceId: id, owner, index }).length === 0;
+  const indexes = new Set(foreign.map(({ name }) => (name === undefined ? 0 : indexOfSet(name))));
+  if (!indexes.values().some(startsUnheld)) return;
   throw new MesarchError("conflict", `${id} would start empty, but the restored backup lacks volumes of that id that another owner has reserved`, {
     remedy:
       "If the service was transferred, or you apply it for its owner, they have its data; an admin can find them with mesarch volume list. " +
-      "To start empty and leave them as they are, add --start-empty.",
+      "To start empty and leave them as they are, add --start-empty, which applies to every new service of the file.",
   });
 }
 

@@ -153,3 +153,16 @@ test("21.14 the earlier volumes of a service still count after it is transferred
   applyAs(cluster, "bob", { instances: 2 });
   t.is(cluster.service().counts.ready, 0);
 });
+
+test("21.14 apply needs --start-empty if only a later index has another owner's set", (t) => {
+  const cluster = new CopyCluster(3);
+  const restore = cluster.backUp();
+  applyAs(cluster, "alice", KINDS.set);
+  giveToBob(cluster);
+  for (const instances of [2, 0]) applyAs(cluster, "bob", { ...KINDS.set, instances });
+  restore();
+  cluster.run(MINUTE);
+  const applyFor = (instances) => cluster.apply({ ...VOLUME, ...KINDS.set, instances }, fileOf("alice"));
+  t.throws(() => applyFor(2), { message: /would start empty/ });
+  t.notThrows(() => applyFor(1));
+});
