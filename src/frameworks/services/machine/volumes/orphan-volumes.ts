@@ -57,7 +57,7 @@ export function awaitedOrphans({ orphans }: State, service: Service): Orphan[] {
 }
 
 /**
- * Throws if the service would get its first volumes beside unrecorded ones of another owner, and nothing would hold it (21.14). The caller
+ * Throws if the service would get its first volumes beside unrecorded ones of another owner, and nothing would hold it (21.14). Its owner
  * can always choose to start empty, so an unrelated tenant that has used the id cannot block the service.
  */
 export function refuseEmptyStart(state: State, app: App, creator: string): void {

@@ -30,7 +30,7 @@ export interface WriterLaunch {
   readonly instruction?: CopyInstruction & { readonly action: "write" };
 }
 
-/** It changes nothing. The current definition decides, because most of `durability` changes without a restart. */
+/** It changes nothing. The current definition decides how the set is used, because most of `durability` changes without a restart. */
 export function writerLaunch(state: State, { service, record: { taskId, runVersion } }: Instance, volume: VolumeRecord): WriterLaunch {
   const { app } = currentVersion(service);
   // A rollback restarts no instance of the version that it returns to, so such an instance needs its set already.
